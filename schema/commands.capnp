@@ -242,7 +242,7 @@ struct Handover {
   bans @8 :List(Bans.BanRecord);
   charges @9 :List(Charge);
   forgotten @10 :List(Forgotten);
-  waiting @11 :List(Waiting);
+  unusedWaiting @11 :AnyPointer;
   refusalsAtMs @12 :Int64;
   advances @13 :List(Advances.OpenAdvance);
   queues @14 :List(Queues.HandedQueue);
@@ -264,10 +264,6 @@ struct Handover {
     sender @0 :UInt64;
     attempt @1 :UInt64;
     age @2 :Int64;
-  }
-  struct Waiting {
-    ticket @0 :UInt64;
-    left @1 :Int64;
   }
   struct Details {
     overdraft @0 :Int64;

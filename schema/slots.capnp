@@ -17,7 +17,7 @@ struct SlotAsk {
   boot @0 :UInt64;
   name @1 :Common.Bits128;
   tenant @2 :UInt64;
-  waited @3 :Int64;
+  unusedWaited @3 :Int64;
   wait @4 :Int64;
 }
 

@@ -44,7 +44,8 @@ NODE_ROOMS = {
 }
 LIBRARIES = {
     "xxhash.h": {"base"},
-    "absl/": {"zones"},
+    "utf8": {"base"},
+    "absl/": {"base", "zones"},
     "capnp/": {"wire", "legacy"},
     "kj/": {"wire"},
     "rocksdb/": {"storage"},
@@ -75,15 +76,13 @@ FORBIDDEN = [
     (re.compile(r"\.replicas\b|\b(Replica|ShardLeader|OwnedBuckets)\b"), "node/decide/", (),
      "the path of a request reaches a leader only through LocalOwner"),
     (re.compile(r'#include "(?!sim/model/)'), "sim/model/", (), "the model shares no code with what it judges"),
-    (re.compile(r"\b(UsageTables|BucketQuotas|old_quotas)\b|\.usage\(\)"), ("node/",),
-     ("node/features/quotas/store/", "node/store/logged_buckets", "node/features/quotas/owner/",
-      "node/owner/prepaid_buckets", "node/owner/room_waits", "node/owner/owned_buckets.cc"),
-     "reach the frozen quotas of version 9 through quota_log.h or quota_owner.h"),
+    (re.compile(r"\bUsageTables\b|\.usage\(\)"), ("node/",),
+     ("node/features/quotas/store/", "node/store/logged_buckets", "node/owner/prepaid_buckets"),
+     "reach the frozen quotas of version 9 through quota_log.h"),
 ]
 # Others may include only these headers of a fenced folder, each from the files that begin like this. "": any header.
 FENCES = {
     "node/features/quotas/store/v9/": {"usage_tables.h": ("node/store/logged_buckets.h",)},
-    "node/features/quotas/owner/v9/": {"bucket_quotas.h": ("node/owner/prepaid_buckets.h", "node/owner/room_waits.h", "node/features/quotas/owner/")},
     "node/features/quotas/store/": {"quota_log.h": ("node/store/", "node/owner/"), "counter_tables.h": ("node/store/engine.h",),
                              "": ("node/features/quotas/owner/",)},
     "node/features/quotas/decide/quota_requests": {"": ("node/decide/",)},
@@ -94,7 +93,7 @@ DOORS = {
     "adaptive": "decide/price.h decide/priced_requests.h leader/reported_limits.h store/learned_limits.h",
     "allowance": "owner/allowances.h",
     "bans": "leader/ban_gate.h store/ban_table.h",
-    "quotas": "decide/largest_users.h decide/quota_requests.h owner/quota_owner.h owner/v9/bucket_quotas.h store/counter_tables.h store/quota_log.h store/v9/usage_tables.h",
+    "quotas": "decide/largest_users.h decide/quota_requests.h owner/quota_owner.h store/counter_tables.h store/quota_log.h store/v9/usage_tables.h",
     "regions": "cluster/region_map.h decide/deputies.h decide/held_advances.h leader/given_advances.h",
     "shedding": "decide/local_ceiling.h decide/server_ceilings.h",
     "sliding": "store/sliding_windows.h",

@@ -167,8 +167,6 @@ class DecisionService {
   [[nodiscard]] virtual bool is_starting() const { return false; }
   // The number of the cluster's last restore that this node has heard of; 0: none.
   [[nodiscard]] virtual std::uint64_t last_restore() const { return 0; }
-  // Whether every member's program can settle a reservation by its veiled id (hash_veil.h).
-  [[nodiscard]] virtual bool all_lift_veils() const { return true; }
   // Envoy has sent a limit along in place of this one, and whether it did so lately.
   virtual void note_replaced(const std::string& /*limit*/) {}
   [[nodiscard]] virtual bool was_replaced(const std::string& /*limit*/) const { return false; }

@@ -60,16 +60,14 @@ void AdminGateway::admin(node::AdminRequest request, const std::string& who,
     const auto* listed = std::get_if<std::vector<node::Override>>(&reply);
     const std::vector<node::Override> before =
         listed != nullptr ? *listed : std::vector<node::Override>();
-    const bool has_layers = node_->has_version(node::kLayersVersion);
-    if (auto* const put = std::get_if<node::PutOverride>(&request); put != nullptr && has_layers) {
+    if (auto* const put = std::get_if<node::PutOverride>(&request)) {
       if (auto refusal = api::name_layer(put->override_, before)) {
         answer(*std::move(refusal));
         return;
       }
     }
     const auto* const clear = std::get_if<node::DeleteOverride>(&request);
-    if (has_layers && clear != nullptr && !clear->key.empty() &&
-        clear->layer == node::KeyLayer::kNone) {
+    if (clear != nullptr && !clear->key.empty() && clear->layer == node::KeyLayer::kNone) {
       api::clear_overrides(*this, *clear, before, who, answer);
     } else {
       submit_audited(std::move(request), before, who, answer);

@@ -35,7 +35,7 @@ base::Result<std::vector<storage::CommitBatch>> converted_turns(storage::StoredS
   if (!shards) {
     return shards.error();
   }
-  std::vector<storage::CommitBatch> turns{{.version = node::kConvertedVersion}};
+  std::vector<storage::CommitBatch> turns(1);
   for (const auto& [name, value] : contents.identity) {
     turns.front().identity.push_back({.name = name, .value = value});
   }

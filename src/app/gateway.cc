@@ -294,7 +294,7 @@ bool Gateway::relay(api::Protocol protocol, node::RelayRequest request,
   std::vector<base::NodeId> peers;
   std::vector<base::NodeId> near;
   for (const auto& [id, peer] : node_->peers()) {
-    if (peer.live && peer.version >= node::kRelayVersion) {
+    if (peer.live) {
       // A peer that is said to drain may be back in service, so it is a last resort. So is a
       // guest, which may vanish.
       const node::NodeDigest* const digest = node_->digest_of(id);
@@ -626,12 +626,6 @@ std::vector<api::ClusterNode> Gateway::cluster_nodes() const {
     nodes.insert(nodes.end(), far.begin(), far.end());
   }
   return nodes;
-}
-
-bool Gateway::all_lift_veils() const {
-  return node_ != nullptr && std::ranges::all_of(node_->peers(), [](const auto& peer) {
-           return peer.second.state == "left" || peer.second.version >= node::kVeiledIdsVersion;
-         });
 }
 
 void Gateway::note_replaced(const std::string& limit) {

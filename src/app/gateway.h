@@ -137,7 +137,6 @@ class Gateway final : public api::DecisionService {
   [[nodiscard]] std::uint64_t last_restore() const override {
     return node_ != nullptr ? node_->config().key_seed.generation : 0;
   }
-  [[nodiscard]] bool all_lift_veils() const override;
   void note_replaced(const std::string& limit) override;
   [[nodiscard]] bool was_replaced(const std::string& limit) const override;
   void undecided(std::string_view address, std::string_view why) override;

@@ -68,7 +68,6 @@ constexpr auto kSimpleFields = std::to_array<SimpleField>({
     {.name = "keep_keys",
      .member = &LimitSpec::keep_keys,
      .needs = kNeedsStoredKeys,
-     .version = 9,
      .in_rules = true,
      .meaning = "Whether the cluster stores the text of keys, for [`brigade "
                 "usage`](../reference/billing.md#usage) and [bans](../limits.md#bans). "
@@ -78,7 +77,6 @@ constexpr auto kSimpleFields = std::to_array<SimpleField>({
     {.name = "overage",
      .member = &LimitSpec::overage,
      .needs = needs_quota(": only a quota has an end to go beyond"),
-     .version = 10,
      .in_rules = true,
      .place = SimpleField::Place::kAfterWindow,
      .meaning = "So many tokens are [served beyond quota and "
@@ -87,7 +85,6 @@ constexpr auto kSimpleFields = std::to_array<SimpleField>({
     {.name = "count_all",
      .member = &LimitSpec::count_all,
      .needs = needs_quota(": only a quota counts each key's use"),
-     .version = 10,
      .in_rules = true,
      .place = SimpleField::Place::kAfterWindow,
      .meaning = "Whether exempt keys, and requests that shadow mode lets through, [count as "
@@ -96,13 +93,11 @@ constexpr auto kSimpleFields = std::to_array<SimpleField>({
      .member = &LimitSpec::regional,
      .needs = needs_keys("; for one bucket, `spread: true` lets every node decide",
                          /*is_for_validity=*/true),
-     .version = 10,
      .in_rules = true,
      .place = SimpleField::Place::kAfterMode,
      .meaning = "Whether nodes in [several regions](../shares.md) decide its keys by themselves."},
     {.name = "protect",
      .member = &LimitSpec::protect,
-     .version = 11,
      .place = SimpleField::Place::kAfterAdapt,
      .meaning =
          "Whether the limit is [protected](../reference/plans.md#protected-limits) even from "
@@ -110,14 +105,12 @@ constexpr auto kSimpleFields = std::to_array<SimpleField>({
     {.name = "client_reset",
      .member = &LimitSpec::client_reset,
      .needs = kNeedsRateOfKeys,
-     .version = 13,
      .place = SimpleField::Place::kAfterQueue,
      .meaning = "Whether whoever may acquire a key may also "
                 "[reset](../reference/redis.md#brigadereset) it."},
     {.name = "keep_in_memory",
      .member = &LimitSpec::keep_in_memory,
      .needs = kNeedsSharedRate,
-     .version = 15,
      .in_rules = true,
      .place = SimpleField::Place::kAfterMode,
      .meaning =
@@ -155,14 +148,6 @@ base::Status check_simple_fields(const LimitSpec& spec, bool for_validity) {
     }
   }
   return base::ok();
-}
-
-std::uint16_t simple_fields_version(const LimitSpec& spec) {
-  std::uint16_t version = 0;
-  for (const SimpleField& field : kSimpleFields) {
-    version = field.is_set(spec) ? std::max(version, field.version) : version;
-  }
-  return version;
 }
 
 }  // namespace brigade::bucket

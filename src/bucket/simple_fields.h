@@ -1,5 +1,5 @@
-// The fields of a limit that are one flag or number. Limits files, JSON, Envoy's rules, validation
-// and the version check read their rows, and scripts/references documents them.
+// The fields of a limit that are one flag or number. Limits files, JSON, Envoy's rules and
+// validation read their rows, and scripts/references documents them.
 #pragma once
 
 #include <cstdint>
@@ -30,8 +30,7 @@ struct SimpleField {
   std::int64_t least = 0;  // the range of a whole number
   std::int64_t most = 0;
   Prerequisite needs = {};
-  std::uint16_t version = 0;  // of the cluster, from which on it may be set; 0: any
-  bool in_rules = false;      // the metadata of Envoy's rules may have it
+  bool in_rules = false;  // the metadata of Envoy's rules may have it
   Place place = Place::kLast;
   bool shows_default = false;  // in JSON
   std::string_view meaning;    // Markdown, for docs/reference/fields.md
@@ -47,8 +46,5 @@ std::span<const SimpleField> simple_fields();
 
 // The part of validate(), or else of meaningful(), that is about these fields.
 base::Status check_simple_fields(const LimitSpec& spec, bool for_validity);
-
-// The highest `version` of the fields that the limit sets.
-[[nodiscard]] std::uint16_t simple_fields_version(const LimitSpec& spec);
 
 }  // namespace brigade::bucket

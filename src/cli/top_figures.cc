@@ -112,7 +112,6 @@ json measured_throttle(const json& before, const json& now, double seconds, cons
        {"name", "offered_per_s", "admitted_per_s", "refused_per_s", "last_hour"}) {
     throttle[key] = std::move(one.limit[key]);
   }
-  throttle["uncounted"] = at(at(now, "throttle"), "uncounted");
   return throttle;
 }
 

@@ -19,6 +19,8 @@ using bucket::LimitSpec;
 
 // Of a limit outside its home shard: below every version that the home shard can have given.
 constexpr node::Version kCopyVersion(1);
+// That of storage::kConvertedFormat. It never changes.
+constexpr node::ClusterVersion kConvertedVersion = 8;
 
 // That release stored only nano-tokens per second. This is the rate that it showed for them.
 std::optional<bucket::DeclaredRate> shown_rate(Rate rate) {
@@ -236,7 +238,7 @@ EncodedRecords RecordConverter::run() && {
   add(node::MetaRecord{.stamp = old_.now,
                        .config_version = old_.config_version,
                        .last_deletion = old_.config_version,
-                       .version = node::kConvertedVersion});
+                       .version = kConvertedVersion});
   for (const auto& [name, config] : old_.limits) {
     add_limit(config);
   }

@@ -70,10 +70,6 @@ brigade_room(node
     features/quotas/owner/counter_reader.cc
     features/quotas/owner/quota_owner_changes.cc
     features/quotas/owner/quota_owner_listings.cc
-    features/quotas/owner/v9/bucket_quotas.cc
-    features/quotas/owner/v9/calendar_windows.cc
-    features/quotas/owner/v9/usage_notes.cc
-    features/quotas/owner/v9/usage_reader.cc
     features/quotas/owner/waited_calls.cc
     features/quotas/store/counter_conversion.cc
     features/quotas/store/key_calendars.cc

@@ -47,9 +47,7 @@ Node::Node(NodeConfig config, const Codec& codec, base::Prng rng, Instant now)
       quotas_(context_, limits_),
       key_borrower_(config_.boot.low >> 4U, config_.rules.bug),
       reservations_(context_, limits_, key_borrower_),
-      slots_(context_, limits_, reservations_,
-             {.has_version = std::bind_front(&AdminOperations::has_version, &admin_),
-              .is_last_process = [this] { return config_.guest || leaving(); }}),
+      slots_(context_, limits_, reservations_, [this] { return config_.guest || leaving(); }),
       regions_(members_),
       advances_(context_, regions_, reservations_),
       decisions_(context_, {.limits = limits_,
@@ -59,12 +57,8 @@ Node::Node(NodeConfig config, const Codec& codec, base::Prng rng, Instant now)
                             .regions = regions_,
                             .advances = advances_}),
       deputies_(context_, regions_, limits_, decisions_),
-      multi_acquires_(limits_, decisions_, reservations_, slots_, outbox_,
-                      [this] { return admin_.has_version(kCallsVersion); }),
-      waiters_(context_, {.limits = limits_,
-                          .requests = requests_,
-                          .clock = agreed_clock_,
-                          .has_version = std::bind_front(&AdminOperations::has_version, &admin_)}),
+      multi_acquires_(limits_, decisions_, reservations_, slots_, outbox_),
+      waiters_(context_, {.limits = limits_, .requests = requests_, .clock = agreed_clock_}),
       reporter_(context_, limits_, quotas_),
       priced_(context_, {.limits = limits_,
                          .reporter = reporter_,
@@ -122,13 +116,11 @@ std::optional<Decision> Node::pause(const PauseRequest& request, Ticket ticket, 
 
 std::optional<SettleReply> Node::settle_reservation(const SettleRequest& request, Ticket ticket,
                                                     Instant now) {
-  // A member with an older program would not understand it.
-  if (request.renews && (!request.id.is_slot() || !admin_.has_version(kRenewalVersion))) {
+  if (request.renews && !request.id.is_slot()) {
     return SettleReply{.verdict = SettleVerdict::kBadRequest};
   }
   if (request.report) {
-    return admin_.has_version(kCallsVersion) ? decisions_.report(request, ticket, now)
-                                             : SettleReply{.verdict = SettleVerdict::kBadRequest};
+    return decisions_.report(request, ticket, now);
   }
   // A node that has just started cannot tell yet that there is no such slot.
   if (request.id.is_slot() && !limits_.has_seen_slots() &&
@@ -202,16 +194,8 @@ void Node::loaded(const LoadReport& load, Instant now) {
   std::vector<LoadReport> others;
   for (const auto& [id, peer] : members_.peers()) {
     const NodeDigest* const digest = members_.digest(id);
-    if (digest == nullptr || config_.rules.bug == Bug::kSlowNodeLeads ||
-        !(replicas_.empty() ? digest->replicas > 0 : voters.contains(id))) {
-      continue;
-    }
-    // An older program tells no sync time, and would hand the shards back.
-    if (peer.version < kSlowNodesVersion && peer.live) {
-      others.clear();
-      break;
-    }
-    if (peer.version >= kSlowNodesVersion) {
+    if (digest != nullptr && config_.rules.bug != Bug::kSlowNodeLeads &&
+        (replicas_.empty() ? digest->replicas > 0 : voters.contains(id))) {
       others.push_back(digest->load);
     }
   }
@@ -226,8 +210,7 @@ std::map<NodeId, Duration> Node::links_to(const std::set<NodeId>& voters) {
   std::map<NodeId, Duration> links;
   for (const auto& [id, peer] : members_.peers()) {
     if (peer.live && !peer.guest && !config_.guest && (voters.contains(id) || links_.matters(id)) &&
-        config_.rules.bug != Bug::kSlowNodeLeads &&
-        std::min(peer.version, config_.version) >= kLinksVersion) {
+        config_.rules.bug != Bug::kSlowNodeLeads) {
       links[id] = limits_.peers().distance(id);
     }
   }
@@ -243,15 +226,11 @@ void Node::wall_clock(std::int64_t wall_ms, Instant now) {
 std::vector<NodeId> Node::clock_sources() const {
   const auto& peers = members_.peers();
   const std::set<NodeId> voters = replica_host_.fellow_voters();
-  const auto is_old = [](const auto& one) {
-    return one.second.version < kAgreedClockVersion && one.second.state != "left";
-  };
   // Nobody may be left to ask after a recovery.
   const auto votes_alone = [](const auto& one) {
     return one.second->core().membership().voters.ids() == std::set{one.second->core().self()};
   };
-  if (config_.version < kAgreedClockVersion || config_.rules.bug == Bug::kOwnClockTrusted ||
-      (version() < kAgreedClockVersion && std::ranges::any_of(peers, is_old)) ||
+  if (config_.rules.bug == Bug::kOwnClockTrusted ||
       (!wall_clock_.known() && std::ranges::any_of(replicas_, votes_alone))) {
     return {};
   }
@@ -501,7 +480,6 @@ void Node::on(NodeId from, const RenewReply& reply, Instant now) {
     return limit_copies_.on(reply, now);
   }
   adopt(reply.seed);
-  limits_.allow_claims(admin_.has_version(kOwnPartsVersion));
   if (!limits_.on(from, reply, now)) {
     return quotas_.on(from, reply, now);
   }
@@ -669,7 +647,7 @@ std::vector<SlotsStatus> Node::slots(Instant) const {
 }
 
 ClusterVersion Node::version() const {
-  ClusterVersion version = config_.guest ? kGuestsVersion : kOldestVersion;
+  ClusterVersion version = MetaRecord().version;
   for (const auto& [shard, replica] : replicas_) {
     version = std::max(version, replica->store().meta().version);
   }

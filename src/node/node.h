@@ -171,10 +171,8 @@ class Node {
   // Whose clocks this node awaits. Empty: it has the agreed time.
   [[nodiscard]] std::string clock_wait() const;
   [[nodiscard]] NodeDigest digest(Instant now);
-  // The cluster's, as far as this node's shards know; the oldest possible if it keeps none.
+  // The cluster's, as far as this node's shards know; that of a new shard if it keeps none.
   [[nodiscard]] ClusterVersion version() const;
-  // Unlike version(), this also holds at a node that has no replica yet.
-  [[nodiscard]] bool has_version(ClusterVersion least) const { return admin_.has_version(least); }
   [[nodiscard]] const NodeConfig& config() const { return config_; }
   [[nodiscard]] const Replicas& replicas() const { return replicas_; }
   // The leader that this node would forward a request to; zero when it knows none.

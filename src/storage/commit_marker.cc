@@ -111,15 +111,15 @@ base::Status CommitMarker::read(node::ClusterVersion known, Old old) {
   }
   // Another format may have another checksum, so the format speaks first.
   const auto format = base::load_le<std::uint32_t>(bytes, kMagic.size());
-  constexpr std::uint32_t kOldest = kLayout + node::kOldestVersion;
   const bool accepted = format == kOldFormat && old == Old::kAccepted;
-  if (!accepted && (format < kOldest || format > kLayout + known)) {
+  if (!accepted && (format < kFirstFormat || format > kLayout + known)) {
     const std::string advice =
-        format < kOldest ? "start it with the version that wrote it"
-                         : "a newer version of brigade ran here, and there is no way back: start "
-                           "that one, or a later one";
+        format < kFirstFormat
+            ? "start it with the version that wrote it"
+            : "a newer version of brigade ran here, and there is no way back: start "
+              "that one, or a later one";
     return base::Error{path_ + ": the directory has format " + std::to_string(format) +
-                       ", this program reads format " + std::to_string(kOldest) + " to " +
+                       ", this program reads format " + std::to_string(kFirstFormat) + " to " +
                        std::to_string(kLayout + known) + ": " + advice};
   }
   format_ = format;
@@ -157,9 +157,9 @@ base::Status CommitMarker::need(node::ClusterVersion version) {
   return write_synced(turn_);
 }
 
-base::Status CommitMarker::replace_old(std::uint64_t turn, node::ClusterVersion version) {
+base::Status CommitMarker::replace_old(std::uint64_t turn) {
   turn_ = turn;
-  return need(version);
+  return need(kConvertedFormat - kLayout);
 }
 
 base::Status CommitMarker::write_synced(std::uint64_t turn) {

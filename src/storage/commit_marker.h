@@ -23,8 +23,12 @@ namespace brigade::storage {
 // What a program must know to read a directory is what it must know to be a member: a change of any
 // layout needs a new version of the cluster.
 constexpr std::uint32_t kLayout = 4;
+// Of a directory whose shards have not raised their version yet.
+constexpr std::uint32_t kFirstFormat = kLayout + 1;
 // Of release b7c2029. Such a directory is converted before it is opened (old_directory.h).
 constexpr std::uint32_t kOldFormat = 1;
+// What it is converted to. It never changes.
+constexpr std::uint32_t kConvertedFormat = 12;
 
 // Makes a file, or the names in a directory, durable.
 base::Status sync_path(const std::string& path);
@@ -58,8 +62,8 @@ class CommitMarker {
 
   // It has kOldFormat. Then only turn() and replace_old() may be used.
   [[nodiscard]] bool is_old() const { return format_ == kOldFormat; }
-  // Durably, in one write: the directory has this version, and its store that many turns.
-  base::Status replace_old(std::uint64_t turn, node::ClusterVersion version);
+  // Durably, in one write: the directory has kConvertedFormat, and its store that many turns.
+  base::Status replace_old(std::uint64_t turn);
 
   // Makes this number durable.
   base::Status write_synced(std::uint64_t turn);
@@ -73,7 +77,7 @@ class CommitMarker {
 
   int descriptor_;
   std::string path_;
-  std::uint32_t format_ = kLayout + node::kOldestVersion;
+  std::uint32_t format_ = kFirstFormat;
   bool blank_ = true;
   std::uint64_t turn_ = 0;
 };

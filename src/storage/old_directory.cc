@@ -216,7 +216,7 @@ base::Result<bool> convert_old_directory(const std::string& directory,
       fs::remove_all(paths.converting, ignored);
       return turns.error();
     }
-    if (const base::Status status = marker->replace_old(*turns, node::kConvertedVersion); !status) {
+    if (const base::Status status = marker->replace_old(*turns); !status) {
       return status.error();
     }
   }

@@ -28,9 +28,4 @@ void fields(auto io, Is<node::ForgottenCharges> auto& forgotten) {
   FIELD(Age, forgotten.age, span);
 }
 
-void fields(auto io, Is<node::WaitingRequest> auto& waiting) {
-  FIELD(Ticket, waiting.ticket);
-  FIELD(Left, waiting.left, span);
-}
-
 }  // namespace brigade::wire

@@ -249,7 +249,6 @@ void fields(auto io, Is<node::Handover> auto& command) {
   LIST_IF_ANY(Charges, command.charges);
   LIST_IF_ANY(Forgotten, command.forgotten);
   LIST_IF_ANY(Advances, command.advances);
-  LIST_IF_ANY(Waiting, command.waiting);
   LIST_IF_ANY(Queues, command.queues);
   LIST_IF_ANY(Allowances, command.allowances);
 }

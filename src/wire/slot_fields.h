@@ -25,7 +25,6 @@ void fields(auto io, Is<node::SlotAsk> auto& ask) {
   FIELD(Boot, ask.boot);
   STRUCT(Name, ask.name);
   FIELD(Tenant, ask.tenant);
-  FIELD(Waited, ask.waited, span);
   FIELD(Wait, ask.wait, span);
 }
 

@@ -22,8 +22,7 @@ using test::OldDirectory;
 
 base::Result<std::vector<storage::CommitBatch>> count_groups(const storage::StoredState& stored) {
   const base::Bytes count(std::to_string(stored.groups.size()));
-  return std::vector<storage::CommitBatch>{
-      {.version = node::kConvertedVersion, .identity = {{.name = "groups", .value = count}}}};
+  return std::vector<storage::CommitBatch>{{.identity = {{.name = "groups", .value = count}}}};
 }
 
 base::Result<bool> convert(const std::string& path) {

@@ -107,7 +107,7 @@ void veil_reservation(node::ReservationId& id, std::uint64_t user, const access:
   }
   const bool knows_seed =
       caller.number() == user && caller.user().limits.empty() && caller.user().keys.empty();
-  if (!knows_seed && service.all_lift_veils()) {
+  if (!knows_seed) {
     HashVeil(service).cover(id);
   }
 }

@@ -11,7 +11,6 @@
 #include "node/admin/lifecycle.h"
 #include "node/admin/limit_views.h"
 #include "node/admin/limits_gate.h"
-#include "node/admin/version_check.h"
 #include "node/shard/replica.h"
 
 namespace brigade::node {
@@ -178,10 +177,6 @@ void AdminOperations::changed(const std::vector<ChangeEvent>& changes) {
       context_.node.outbox.send(id, SurveyReply{.changes = changes});
     }
   }
-}
-
-bool AdminOperations::has_version(ClusterVersion version) const {
-  return !refusal_below(version, context_.node, {});
 }
 
 }  // namespace brigade::node

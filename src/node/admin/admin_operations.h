@@ -59,9 +59,6 @@ class AdminOperations {
   // Members that were removed since the last call.
   std::vector<NodeId> take_removed() { return std::exchange(context_.removed, {}); }
 
-  // Whether the cluster is at this version, or about to be.
-  [[nodiscard]] bool has_version(ClusterVersion version) const;
-
  private:
   using Commands = std::map<Ticket, std::unique_ptr<AdminCommand>>;
 

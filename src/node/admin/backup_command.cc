@@ -20,12 +20,10 @@ struct BackupCursor {
   std::uint64_t restore = 0;  // the number of the latest restore when the backup began
   ShardId shard;
   BackupPosition position;
-  bool has_counters =
-      false;  // some shard may have them, although another is still below that version
 };
 
-// In the number of the part. Only a cluster whose members all know counters sets it.
-constexpr std::uint64_t kHasCounters = 256;
+// A node of 0.4.0 adds this to the number of the part, and a backup may go on at another node.
+constexpr std::uint64_t kUnusedFlag = 256;
 
 constexpr int kCursorDigits = 16;
 
@@ -33,9 +31,8 @@ std::string cursor_text(const BackupCursor& cursor) {
   const BackupPosition& at = cursor.position;
   std::string text;
   for (const std::uint64_t number :
-       {cursor.restore, std::uint64_t{cursor.shard.value()},
-        static_cast<std::uint64_t>(at.part) + (cursor.has_counters ? kHasCounters : 0), at.key.high,
-        at.key.low}) {
+       {cursor.restore, std::uint64_t{cursor.shard.value()}, static_cast<std::uint64_t>(at.part),
+        at.key.high, at.key.low}) {
     text += base::hex(number, kCursorDigits);
   }
   return text + at.limit;
@@ -52,7 +49,7 @@ std::optional<BackupCursor> parse_cursor(std::string_view text, std::uint32_t sh
     text.remove_prefix(kCursorDigits);
   }
   const auto [restore, shard, flagged, high, low] = numbers;
-  const std::uint64_t part = flagged & ~kHasCounters;
+  const std::uint64_t part = flagged & ~kUnusedFlag;
   if (shard >= shards || part == 0 || part > static_cast<std::uint64_t>(BackupPart::kWindows)) {
     return std::nullopt;
   }
@@ -60,25 +57,19 @@ std::optional<BackupCursor> parse_cursor(std::string_view text, std::uint32_t sh
                       .shard = ShardId(static_cast<std::uint32_t>(shard)),
                       .position = {.part = static_cast<BackupPart>(part),
                                    .limit = std::string(text),
-                                   .key = {.high = high, .low = low}},
-                      .has_counters = flagged != part};
+                                   .key = {.high = high, .low = low}}};
 }
 
 // Returns nothing after the last page.
 std::optional<BackupCursor> cursor_after(BackupCursor cursor, const BackupReply& reply,
                                          std::uint32_t shards) {
   const BackupPart part = cursor.position.part;
-  cursor.has_counters = cursor.has_counters || reply.page.version >= kCountersVersion;
-  const BackupPart last = reply.page.version >= kSlidingVersion     ? BackupPart::kWindows
-                          : cursor.has_counters                     ? BackupPart::kNotices
-                          : reply.page.version >= kCustomersVersion ? BackupPart::kUsage
-                                                                    : BackupPart::kIds;
   if (reply.more) {
     cursor.position = reply.next;
   } else if (cursor.shard.value() + 1 < shards) {
     cursor.shard = ShardId(cursor.shard.value() + 1);
     cursor.position = {.part = part};
-  } else if (part < last) {
+  } else if (part < BackupPart::kWindows) {
     cursor.shard = ShardId(0);
     cursor.position = {.part = static_cast<BackupPart>(static_cast<int>(part) + 1)};
   } else {
@@ -106,7 +97,7 @@ class ReadBackupCommand final : public AdminCommand {
     } else {
       return Refusal::bad_request("cursor: expected the one of the previous page");
     }
-    return member_without_backups(context_.node.members);
+    return std::nullopt;
   }
 
   void on_backup_reply(const BackupReply& reply) override { pages_.on_reply(reply); }
@@ -166,7 +157,6 @@ class ReadBackupCommand final : public AdminCommand {
     }
     page.seed = seed.value;
     page.one_owner = seed.one_owner;
-    page.version = std::max(page.version, seed.one_owner ? kOneOwnerVersion : kOldestVersion);
     const BackupCursor first{
         .restore = seed.generation, .shard = ShardId(0), .position = {.part = BackupPart::kLimits}};
     return encoded(std::move(page), cursor_text(first), now);

@@ -10,17 +10,6 @@ constexpr Duration kAskForPageAgain = base::milliseconds(100);
 
 }  // namespace
 
-std::optional<Refusal> member_without_backups(const Members& members) {
-  for (const auto& [id, peer] : members.peers()) {
-    if (peer.live && peer.version < kBackupVersion) {
-      return Refusal::conflict("backup and restore need version " + std::to_string(kBackupVersion) +
-                               " of the cluster, and " + peer.name +
-                               " runs an older program: see `brigade members`");
-    }
-  }
-  return std::nullopt;
-}
-
 void BackupStep::ask(ShardId shard, const BackupPosition& from, Instant now) {
   waiting_[shard] = {.shard = shard, .ticket = context_.node.outbox.new_ticket(), .from = from};
   timer_.start(kPageTimeout, now);

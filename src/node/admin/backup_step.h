@@ -11,9 +11,6 @@
 
 namespace brigade::node {
 
-// Refuses if a live member runs a program without backups, which could not decode the request.
-[[nodiscard]] std::optional<Refusal> member_without_backups(const Members& members);
-
 class BackupStep {
  public:
   using Replies = std::map<ShardId, BackupReply>;

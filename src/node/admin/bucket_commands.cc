@@ -8,7 +8,6 @@
 #include "node/admin/propose_step.h"
 #include "node/admin/survey_step.h"
 #include "node/admin/transfer_receiver.h"
-#include "node/admin/version_check.h"
 #include "node/types/key_layers.h"
 
 namespace brigade::node {
@@ -28,16 +27,7 @@ std::optional<Refusal> propose_key_override(const AdminContext& context, const O
   if (const auto status = check_layer(wanted.rule); !status) {
     return Refusal::bad_request(wanted.limit + ": " + status.error().message);
   }
-  const auto mistake = mistake_in_key(wanted.limit, spec);
-  if (!mistake && wanted.rule.layer == KeyLayer::kNext) {
-    return refusal_below(kSupportVersion, context.node, "a change of plan at a later time");
-  }
-  if (!mistake && wanted.rule.terms && wanted.rule.terms->start) {
-    return refusal_below(kBillingVersion, context.node, "a key's `starts_on` or `time_zone`");
-  }
-  return mistake || wanted.rule.layer == KeyLayer::kNone
-             ? mistake
-             : refusal_below(kLayersVersion, context.node, "`layer`");
+  return mistake_in_key(wanted.limit, spec);
 }
 
 // Sets or clears a pin in every shard that may have a controller of the limit.

@@ -123,8 +123,8 @@ std::vector<MemberView> member_views(const Surveys& surveys, const Members& memb
   for (MemberView& member : views) {
     const bool has_told =
         member.info.id == own.info.id || members.digest(member.info.id) != nullptr;
-    member.lacks_users = !by_users.empty() && member.info.live && has_told &&
-                         member.load.users == 0 && member.info.version >= kUsersHashVersion;
+    member.lacks_users =
+        !by_users.empty() && member.info.live && has_told && member.load.users == 0;
     member.has_other_users =
         by_users.size() > 1 && by_users.contains(member.load.users) &&
         std::ranges::any_of(by_users, [&](const auto& one) {
@@ -146,12 +146,7 @@ ThrottleView throttle_view(const Surveys& surveys, const std::vector<MemberView>
   ThrottleView view;
   for (const MemberView& member : members) {
     const auto survey = surveys.find(member.info.id);
-    if (survey == surveys.end()) {
-      continue;
-    }
-    if (member.info.version < kCustomersVersion) {
-      view.uncounted.push_back(member.info.name);
-    } else {
+    if (survey != surveys.end()) {
       view.nodes.emplace_back(member.info.name, survey->second.throttle);
     }
   }
@@ -163,7 +158,7 @@ BreakersView breakers_view(const Surveys& surveys, const std::vector<MemberView>
   BreakersView view;
   for (const MemberView& member : members) {
     const auto survey = surveys.find(member.info.id);
-    if (survey == surveys.end() || member.info.version < kBreakersVersion) {
+    if (survey == surveys.end()) {
       if (member.info.live) {
         view.unknown.push_back(member.info.name);
       }
@@ -181,15 +176,6 @@ BreakersView breakers_view(const Surveys& surveys, const std::vector<MemberView>
 }
 
 }  // namespace
-
-SurveyRequest survey_for(const MemberInfo& member, SurveyRequest request) {
-  if (member.version < kManyLimitsVersion) {
-    request.partial = false;
-    request.limits.clear();
-    request.busiest = 0;
-  }
-  return request;
-}
 
 std::vector<std::string> members_without(const Members& members, const Surveys& surveys,
                                          bool (*has)(const SurveyReply&)) {

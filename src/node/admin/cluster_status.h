@@ -13,9 +13,6 @@ namespace brigade::node {
 // By member; those that did not answer in time are missing.
 using Surveys = std::map<NodeId, SurveyReply>;
 
-// The request as this member can read it: an older program is asked for all limits.
-[[nodiscard]] SurveyRequest survey_for(const MemberInfo& member, SurveyRequest request);
-
 // The names of the members that have not left, and lack a reply of which `has` holds. Sorted.
 [[nodiscard]] std::vector<std::string> members_without(const Members& members,
                                                        const Surveys& surveys,

@@ -11,7 +11,6 @@
 #include "node/admin/key_plan.h"
 #include "node/admin/key_survey.h"
 #include "node/admin/propose_step.h"
-#include "node/admin/version_check.h"
 #include "node/types/key_layers.h"
 
 namespace brigade::node {
@@ -139,7 +138,7 @@ class SetPlansCommand final : public KeyStepsCommand {
       }
     }
     propose_step(now);
-    return refusal_below(kLayersVersion, context_.node, "an import of plans");
+    return std::nullopt;
   }
 
  private:
@@ -156,7 +155,7 @@ class ForgetKeyCommand final : public KeyStepsCommand {
       add_change(context_.keys().forget(limit, request_.key));
     }
     propose_step(now);
-    return refusal_below(kSupportVersion, context_.node, "forgetting a key");
+    return std::nullopt;
   }
 
  private:

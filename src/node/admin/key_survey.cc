@@ -54,7 +54,7 @@ void KeySurvey::ask(Instant now) {
   node_.outbox.send(node_.config.id, request_);
   for (const auto& [id, peer] : node_.members.peers()) {
     if (peer.live && !peer.guest) {
-      node_.outbox.send(id, survey_for(peer, request_));
+      node_.outbox.send(id, request_);
     }
   }
   ask_at_ = now.slow + pause_;
@@ -91,10 +91,9 @@ std::optional<std::vector<KeyRecord>> KeySurvey::next_page(Instant now) {
   silent_.merge(awaited_);
   const std::optional<LedgerId> end = std::exchange(end_, std::nullopt);
   std::vector<KeyRecord> page = std::exchange(keys_, {});
-  // An older program answers with all of its keys.
+  // A shard may have answered with keys beyond the end that another one has set.
   std::erase_if(page, [&](const KeyRecord& one) {
-    return one.id < request_.keys_from || (end && one.id >= *end) ||
-           (!limits_.empty() && !limits_.contains(one.id.limit));
+    return (end && one.id >= *end) || (!limits_.empty() && !limits_.contains(one.id.limit));
   });
   running_ = false;
   if (end && *end > request_.keys_from) {

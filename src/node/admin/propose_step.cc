@@ -4,7 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "node/admin/version_check.h"
 #include "node/decide/sessions.h"
 
 namespace brigade::node {
@@ -47,8 +46,7 @@ void ProposeStep::on_reply(NodeId from, const ProposeReply& reply, Instant now) 
     if (std::exchange(premature_, reply.outcome.reason).empty()) {
       timer_.deadline += kLastAnswer;
     }
-    if (waiting_.size() == 1 && versions_.empty() &&
-        !refusal_below(kLateCopiesVersion, context_.node, {})) {
+    if (waiting_.size() == 1 && versions_.empty()) {
       repeated_ = resent_ =
           false;  // no earlier copy can follow this one into the log (protocol 4.13)
     }
@@ -111,8 +109,7 @@ std::optional<AdminReply> ProposeStep::result(Instant now) {
     if (before != 0) {
       // The copies of one ticket have one outcome, unless one is sent back (protocol 4.13).
       resent_ = true;
-      repeated_ = repeated_ || asked != before || context_.node.outbox.leaders().term(shard) == 0 ||
-                  refusal_below(kLateCopiesVersion, context_.node, {});
+      repeated_ = repeated_ || asked != before || context_.node.outbox.leaders().term(shard) == 0;
     }
   }
   timer_.wake_at = now.slow + kRetryUnanswered;

@@ -31,9 +31,6 @@ class RestoreCommand : public ProposingCommand {
     if (!page) {
       return Refusal::bad_request("the body is not a page of a backup: " + page.error().message);
     }
-    if (auto refusal = member_without_backups(context_.node.members)) {
-      return refusal;
-    }
     begin(std::move(*page), now);
     return std::nullopt;
   }
@@ -83,9 +80,7 @@ class ClearCommand final : public RestoreCommand {
  private:
   void begin(BackupPage page, Instant now) override {
     if (request().step == RestoreBackup::Step::kBegin) {
-      if (page.version >= kLayersVersion) {
-        too_new_ = refusal_below(page.version, context_.node, "this backup");
-      }
+      too_new_ = refusal_below(page.version, context_.node, "this backup");
       summaries_.ask_all_for_summaries(now);
     } else {
       clear(request().number, now);

@@ -28,7 +28,7 @@ void SurveyStep::start(SurveyRequest request, Instant now) {
   for (const auto& [id, peer] : node.members.peers()) {
     if (peer.live) {
       silent_.insert(id);
-      node.outbox.send(id, survey_for(peer, request_));
+      node.outbox.send(id, request_);
     }
   }
   replies_[node.members.self().id] = context_.responder.answer(request_, now);

@@ -34,7 +34,7 @@ std::string loan_refusal_text(LoanRefusal refusal, const std::string& limit) {
     case LoanRefusal::kUnstated:
       break;
   }
-  return " lent nothing, and runs an earlier release that does not say why";
+  return " lent nothing";
 }
 
 }  // namespace

@@ -8,7 +8,7 @@ namespace brigade::node {
 
 std::optional<Refusal> refusal_below(ClusterVersion needed, const NodeContext& node,
                                      const std::string& subject) {
-  ClusterVersion logged = node.config.guest ? kGuestsVersion : kOldestVersion;
+  ClusterVersion logged = kOldestVersion;
   for (const auto& [shard, replica] : node.replicas) {
     logged = std::max(logged, replica->store().meta().version);
   }

@@ -108,7 +108,7 @@ bool cut_lower_classes(std::span<Reported* const> reports, const bucket::LimitSp
                        Rate supply, std::optional<Rate> assured) {
   Rate asked;
   for (const Reported* one : reports) {
-    // A node of an earlier release, or one that has the limit's former classes, tells none.
+    // A node that has the limit's former classes tells none.
     if (one->predicted > Rate{} && one->classes.size() != spec.priorities.size() + 1) {
       return false;
     }

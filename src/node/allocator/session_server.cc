@@ -8,7 +8,7 @@
 namespace brigade::node {
 namespace {
 
-void tell_override(const SetOverride& one, ClusterVersion version, RenewReply& reply) {
+void tell_override(const SetOverride& one, RenewReply& reply) {
   const OverrideRule& rule = one.rule;
   if (rule.no_lend) {
     reply.no_lend.push_back(one.limit);
@@ -16,7 +16,7 @@ void tell_override(const SetOverride& one, ClusterVersion version, RenewReply& r
   if (rule.no_borrow) {
     reply.no_borrow.push_back(one.limit);
   }
-  if ((rule.pin || rule.min || rule.freeze) && version >= kOwnPartsVersion) {
+  if (rule.pin || rule.min || rule.freeze) {
     const Tokens all = Tokens::micro(Tokens::kMaxMicro);
     reply.assured.push_back(
         {.limit = one.limit, .size = rule.pin.value_or(rule.min.value_or(all))});
@@ -138,7 +138,7 @@ void SessionServer::answer(const Asked& asked, base::TimePoint now, SessionWork&
     reply.rights = shares_.unconfirmed(renew.account);
     for (const auto& [name, one] : store_.overrides()) {
       if (one.node == asked.from) {
-        tell_override(one, store_.meta().version, reply);
+        tell_override(one, reply);
       }
     }
     reply.levels = shares_.levels(renew, now, stamp(now));

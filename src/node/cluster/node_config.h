@@ -41,7 +41,7 @@ struct NodeConfig {
   bool regional_throttle = false;  // CL.THROTTLE's limits count as `regional`
   base::BreakerSettings breaker = {};
   std::size_t members_expected = 0;  // Node::members_expected() of the last process
-  bool guest = false;                // requires: `id` is new, and the cluster is at kGuestsVersion
+  bool guest = false;                // requires: `id` is new
 };
 
 }  // namespace brigade::node

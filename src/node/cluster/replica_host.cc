@@ -107,6 +107,7 @@ void ReplicaHost::recover(ShardId shard, const Known& known, int withhold, Insta
       raise.version =
           peer.guest && !peer.live ? raise.version : std::min(raise.version, peer.version);
     }
+    raise.version = std::max(raise.version, kOldestVersion);
     copy.store.apply(1, raise);
     copy.store.apply(1, all);
     copy.end = last_known(known.version.value());

@@ -278,17 +278,14 @@ std::optional<Decision> DecisionClient::begin(PendingDecision&& pending, Instant
     return Decision{.verdict = Verdict::kTooManyWaiting};
   }
   Unheard& unheard = unheard_.at(shard.value());
-  // A leader with an older program does not answer a request that waits for a slot.
-  const Duration age = InRoom(pending).age;
-  const bool may_wait = age > Duration::zero();
-  unheard.since = may_wait ? unheard.since : std::min(unheard.since, now.slow);
+  unheard.since = std::min(unheard.since, now.slow);
   if (now.slow >= unheard.counted_from + kPendingPatience) {
     unheard = {.since = unheard.since, .counted_from = now.slow};
   }
   pending.has_room = now.slow - kAskAgain - 3 * limits_.peers().farthest() < unheard.since;
   if (pending.has_room) {
-    node_.outbox.backpressure().enter(now.slow, age);
-  } else if (!pending.request.charge && !may_wait &&
+    node_.outbox.backpressure().enter(now.slow, InRoom(pending).age);
+  } else if (!pending.request.charge &&
              (++unheard.count > kUnheardMax ||
               (pending.wait_until <= pending.begun && limits_.is_leaderless(shard)))) {
     COVERED("a shard that decides nothing is sent no more requests");
@@ -350,7 +347,6 @@ void DecisionClient::ask(PendingDecision& pending, Instant now) {
   }
   pending.note_copy({.sender = node_.config.boot.low, .number = ++copies_},
                     node_.outbox.term_of(pending.request.shard), now.slow);
-  pending.request.slot.waited = now.slow - pending.begun;
   pending.request.slot.wait = limits_.draining()
                                   ? Duration::zero()
                                   : std::max(Duration::zero(), pending.wait_until - now.slow);

@@ -230,7 +230,6 @@ void LocalLimits::follow_leader(NodeId leader, const RenewReply& answer, Instant
       const std::string& name = one.limit->ledger().limit;
       one.limit->forbid_lending(no_lend.contains(name));
       one.limit->forbid_borrowing(no_borrow.contains(name));
-      one.limit->allow_claims(tells_claims_);
       one.limit->assure(assured.contains(name) ? assured.at(name) : Tokens{});
       const auto level = levels.find(name);
       one.limit->told(level == levels.end() ? nullptr : level->second, peers_, now);

@@ -137,8 +137,6 @@ class LocalLimits {
   [[nodiscard]] bool any_awake() const { return !awake_.empty(); }
   // The node has another key seed.
   void follow_seed();
-  // Whether reports may claim a node's own part, from the next renewal on.
-  void allow_claims(bool allowed) { tells_claims_ = allowed; }
   // While this node drains, its buckets lend nothing and nothing is admitted.
   void set_draining(bool draining);
   [[nodiscard]] bool draining() const { return draining_; }
@@ -207,7 +205,6 @@ class LocalLimits {
   TimePoint first_limit_at_ = base::kNever;
   bool draining_ = false;
   bool seen_slots_ = false;
-  bool tells_claims_ = false;
   WaitingCounts waiting_{node_.config.memory_max};
   RefusedKeys refused_keys_;
   ThrottleTraffic throttled_{refused_keys_, node_.started};

@@ -142,14 +142,12 @@ Decision sum_up_admission(const OpenRequest& open) {
 }  // namespace
 
 MultiAcquires::MultiAcquires(LocalLimits& limits, DecisionClient& decisions,
-                             ReservationClient& reservations, SlotClient& slots, Outbox& outbox,
-                             std::function<bool()> keeps_calls)
+                             ReservationClient& reservations, SlotClient& slots, Outbox& outbox)
     : limits_(limits),
       decisions_(decisions),
       reservations_(reservations),
       advances_(decisions.advances()),
       outbox_(outbox),
-      keeps_calls_(std::move(keeps_calls)),
       holds_(limits, reservations, slots) {
   decisions_.on_part([this](const PendingDecision& pending, Decision decision, bool ours,
                             Instant now) { on_part(pending, std::move(decision), ours, now); });
@@ -325,9 +323,7 @@ std::optional<Decision> MultiAcquires::wait_or_refuse(OpenRequest& open, Request
 std::optional<Decision> MultiAcquires::ask_owners(OpenRequest& open, Instant now) {
   find_advanced(open, now);
   plan_order(open, limits_, refusals_, now);
-  // Without a reservation, only a call that its owner keeps frees a client's id again.
-  if (RequestPart* const last = part_to_ask_last(open, limits_);
-      last != nullptr && (last->request.id.empty() || keeps_calls_())) {
+  if (RequestPart* const last = part_to_ask_last(open, limits_)) {
     std::erase(open.taking.owned, last);
     open.taking.last = open.taking.owned.emplace_back(last);
   }

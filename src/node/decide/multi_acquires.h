@@ -27,9 +27,8 @@ namespace brigade::node {
 class MultiAcquires {
  public:
   // All must outlive this.
-  // `keeps_calls` says whether the cluster has kCallsVersion.
   MultiAcquires(LocalLimits& limits, DecisionClient& decisions, ReservationClient& reservations,
-                SlotClient& slots, Outbox& outbox, std::function<bool()> keeps_calls);
+                SlotClient& slots, Outbox& outbox);
 
   // Nothing: the answer comes later.
   std::optional<Decision> acquire(OpenRequest& open, Instant now);
@@ -89,7 +88,6 @@ class MultiAcquires {
   ReservationClient& reservations_;
   HeldAdvances& advances_;
   Outbox& outbox_;
-  std::function<bool()> keeps_calls_;
   Holds holds_;
   RecentRefusals refusals_;
   std::vector<DecisionClient::JointPart> joint_parts_;  // of the present call

@@ -28,7 +28,7 @@ struct DecisionTerms {
                                         const AcquireRequest& request, bool never);
 };
 
-// Whether it is a try of a request that may wait, in a cluster that has queues.
+// Whether it is a try of a request that may wait.
 [[nodiscard]] inline bool may_queue(const AcquireRequest& request) {
   return request.queueing != nullptr && request.queueing->arrival;
 }

@@ -42,12 +42,6 @@ bool DecisionClient::throttle(const ThrottleRequest& request, Ticket ticket, Ins
 [[gnu::noinline]] bool DecisionClient::throttle_with_ban(const ThrottleRequest& request,
                                                          Ticket ticket, Instant now,
                                                          Decision& out) {
-  if (std::ranges::any_of(node_.members.peers(), [](const auto& peer) {
-        return peer.second.live && peer.second.version < kCustomersVersion;
-      })) {
-    out.verdict = Verdict::kBadRequest;
-    return true;
-  }
   const ThrottleLimit& implicit = implicit_.of(request);
   const AcquireRequest asked{.limit = implicit.spec->name,
                              .key = request.key,

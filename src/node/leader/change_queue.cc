@@ -46,8 +46,7 @@ void ChangeQueue::expire_overrides(std::int64_t wall_ms, ShardTime stamp, Instan
     }
   }
   const TokenStore& store = context_.store;
-  Configure change =
-      without_premature(store.key_limits().ended(wall_ms, store.meta().version), stamp, now);
+  Configure change = without_premature(store.key_limits().ended(wall_ms), stamp, now);
   // It may wait behind other changes, since it removes only what has ended.
   const auto is_ours = [](const auto& queued) { return !queued.origin; };
   if (!change.keys.empty() && std::ranges::none_of(changes_, is_ours)) {
@@ -74,8 +73,8 @@ void ChangeQueue::hurry_expiries(ShardTime stamp, Instant now) {
   if (!changes_.empty() && is_hurried(changes_.front())) {
     return;
   }
-  Configure change = without_premature(
-      store.key_limits().ended(wall_ms, store.meta().version, holds_requests), stamp, now);
+  Configure change =
+      without_premature(store.key_limits().ended(wall_ms, holds_requests), stamp, now);
   if (change.keys.empty()) {
     next_hurry_ = now.slow + kHurryAgain;
   } else {
@@ -90,7 +89,6 @@ void ChangeQueue::look_for_quotas(const Command& command, std::size_t ledgers) {
     return owned_.quotas().lacks_counters(spec);
   };
   may_lack_counters_ = may_lack_counters_ || context_.store.ledgers().size() < ledgers ||
-                       std::holds_alternative<RaiseVersion>(command) ||
                        (change != nullptr && std::ranges::any_of(change->limits, lacks_counters));
 }
 
@@ -111,7 +109,7 @@ void ChangeQueue::convert_quotas() {
   }
 }
 
-// Chunks and windows on their way to the log come first. So do allowances and leases of keys,
+// Chunks on their way to the log come first. So do allowances and leases of keys,
 // beside which the log's buckets would mint. A Handover that is due goes before all of them:
 // changes without end would put it off for ever.
 bool ChangeQueue::prepare_first(Instant now) {
@@ -124,7 +122,7 @@ bool ChangeQueue::prepare_first(Instant now) {
                           owned_.wind_down_for_change(first, now) &&
                           !owned_.quotas().awaits_window(first, now);
   look_again_ = wound_down ? base::kNever : now.slow + Rotation::kLookAgain;
-  return wound_down && !owned_.ahead().in_flight() && !owned_.quotas().has_windows_due();
+  return wound_down && !owned_.ahead().in_flight();
 }
 
 std::optional<ChangeQueue::Change> ChangeQueue::next(ShardTime stamp, Instant now) {

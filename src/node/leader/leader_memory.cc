@@ -34,13 +34,13 @@ bool LeaderMemory::claim_strict_key(const OwnerRequest& request) {
   if (request.spec()->sliding) {
     return claim_window_entry(request);
   }
-  if (store.meta().version < kMemoryVersion || table == nullptr || table->keys.contains(key.key)) {
+  if (table == nullptr || table->keys.contains(key.key)) {
     return true;
   }
   const bool fits = context_.memory->admits(store, key) ||
                     !store.buckets().left_behind(key.table, key.key, store.meta().stamp).empty();
   if (fits && !request.peeks()) {
-    context_.memory->take_logged(store, key, asked.key_text);
+    context_.memory->take_logged(store, key);
   }
   return fits;
 }

@@ -34,7 +34,9 @@ namespace brigade::node {
 namespace {
 
 Wait wait_for_log(const OwnerRequest& request) {
-  return request.found.table != nullptr ? Wait::kCounters : Wait::kLog;
+  const bool is_quota =
+      request.found.table != nullptr || request.found.engine == Engine::kStrictOldQuota;
+  return is_quota ? Wait::kCounters : Wait::kLog;
 }
 
 }  // namespace
@@ -129,7 +131,6 @@ bool OwnerPath::can_decide(const OwnerRequest& request) const {
       asked.advance ? context_.store.limit(asked.ledger.limit) : nullptr;
   return decides_keys_of(asked.seed_generation) &&
          !((asked.only_counts || asked.report) && request.found.table == nullptr) &&
-         !(asked.report && context_.store.meta().version < kCallsVersion) &&
          (advanced == nullptr || advanced->spec.exempt ||
           bucket::kind_of(advanced->spec) != bucket::LimitKind::kStrict);
 }

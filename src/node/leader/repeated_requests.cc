@@ -9,8 +9,7 @@ namespace brigade::node {
 bool RepeatedRequests::is_overdue(const DecisionRequest& request, base::TimePoint now) {
   constexpr base::Duration kOverdue = base::seconds(1);
   constexpr base::Duration kRemembered = base::seconds(30);  // clocks drift
-  if (request.sent == base::Duration::zero() || !checks(request) ||
-      context_.store.meta().version < kDatedCopiesVersion) {
+  if (request.sent == base::Duration::zero() || !checks(request)) {
     return false;
   }
   const base::Duration offset = now.time_since_epoch() - request.sent;
@@ -54,7 +53,7 @@ std::optional<DecisionReply> RepeatedRequests::screen(const OwnerRequest& reques
 bool RepeatedRequests::outlasts_its_id(const OwnerRequest& request, ShardTime now) const {
   const TokenStore& store = context_.store;
   if (request.asked.attempt_age == Duration::zero() || request.peeks() ||
-      store.meta().version < kHandedChargesVersion || owned_.has_charged(request.asked.ticket)) {
+      owned_.has_charged(request.asked.ticket)) {
     return false;
   }
   // The copy was sent after this term began. Twice its age allows for any drift.

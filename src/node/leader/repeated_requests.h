@@ -98,8 +98,7 @@ class RepeatedRequests {
     return {.high = ticket * 0x9e37'79b9'7f4a'7c15, .low = ticket};
   }
   [[nodiscard]] bool checks(const DecisionRequest& request) const {
-    return request.round.number != 0 && context_.store.meta().version >= kLateCopiesVersion &&
-           context_.rules.bug != Bug::kRefusedCopyCharged;
+    return request.round.number != 0 && context_.rules.bug != Bug::kRefusedCopyCharged;
   }
   void close(const Asked& asked, DecisionReply& reply) {
     std::uint64_t& highest = highest_[asked.attempt.sender];

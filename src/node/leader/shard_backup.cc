@@ -50,7 +50,7 @@ class PageReader {
 
   BackupReply read(const BackupPosition& from) {
     reply_.page.shard = store_.shard();
-    reply_.page.version = std::max(kBackupVersion, store_.meta().version);
+    reply_.page.version = store_.meta().version;
     reply_.restore = store_.meta().restore;
     reply_.seed = store_.meta().seed;
     reply_.has_limits = !store_.limits().empty();
@@ -69,8 +69,7 @@ class PageReader {
         read_by_name(from);
         break;
       case BackupPosition::Part::kUsage:
-        owned_.quotas().save_tallies(from, {reply_, kPageRoom, kTableCost}, now_);
-        break;
+        break;  // it comes once the tallies have all become counters
       case BackupPosition::Part::kCounters:
         owned_.quotas().save_counters(from, {reply_, kPageRoom, kTableCost});
         break;
@@ -446,8 +445,7 @@ std::optional<BackupReply> read_backup(const LeaderContext& context, OwnedBucket
   }
   BackupReply reply = PageReader(context.store, owned, context.rules.bug, now).read(request.from);
   reply.ticket = request.ticket;
-  return owned.quotas().is_complete(reply.page, now) ? std::optional(std::move(reply))
-                                                     : std::nullopt;
+  return owned.quotas().is_complete(reply, now) ? std::optional(std::move(reply)) : std::nullopt;
 }
 
 }  // namespace brigade::node

@@ -91,8 +91,7 @@ void ShardLeader::stop() {
 
 bool ShardLeader::sends_back(NodeId from, const ProposeRequest& submit) {
   const std::uint64_t term = context_.core.term().value();
-  if (submit.term == 0 || context_.store.meta().version < kLateCopiesVersion ||
-      context_.rules.bug == Bug::kLateCommandApplied ||
+  if (submit.term == 0 || context_.rules.bug == Bug::kLateCommandApplied ||
       (submit.term >= term && accepted_.is_new(submit))) {
     return false;
   }
@@ -169,9 +168,8 @@ void ShardLeader::on(NodeId from, const UsageRequest& request, Instant now) {
 
 void ShardLeader::on(NodeId from, const BackupRequest& request, Instant now) {
   owned_.want(now);
-  const bool ready =
-      request.from.part == BackupPosition::Part::kUsage ? knows_use(now) : owned_.in_authority(now);
-  if (auto reply = ready ? read_backup(context_, owned_, request, now) : std::nullopt) {
+  if (auto reply =
+          owned_.in_authority(now) ? read_backup(context_, owned_, request, now) : std::nullopt) {
     send(from, *std::move(reply));
   }
 }
@@ -650,7 +648,7 @@ void ShardLeader::free_memory(Instant now) {
       .stamp = stamp(now),
       .ids_kept = context_.memory->ids_kept(store.request_ids().count()),
       .reservations_kept = context_.memory->reservations_kept(store.reservations().count())};
-  if (store.meta().version >= kMemoryVersion && (trim.ids_kept > 0 || trim.reservations_kept > 0)) {
+  if (trim.ids_kept > 0 || trim.reservations_kept > 0) {
     propose(std::move(trim), now);
   }
 }

@@ -783,7 +783,7 @@ DemandReport SharedLimit::report(Instant now) {
   if (queue_.for_loan() > 0 && has_plenty(queue_.cost(), 0)) {
     report.own.demand = std::max(report.own.demand, demand_.reported());
   }
-  report.claims_part = tells_claim_ && claims_part(now);
+  report.claims_part = claims_part(now);
   demand_.complete(report, now.slow);
   return report;
 }

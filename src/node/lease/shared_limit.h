@@ -114,7 +114,6 @@ class SharedLimit {
   [[nodiscard]] bool borrowing_forbidden() const { return no_borrow_; }
   // An override gives this node a share of at least this size.
   void assure(Tokens size) { assured_ = size; }
-  void allow_claims(bool allowed) { tells_claim_ = allowed; }
   // The node drains: what it holds of others goes back, it lends no more, and nobody waits here.
   void stop_leasing(bool stop);
 
@@ -262,7 +261,6 @@ class SharedLimit {
   QueueGate gate_;
   OwnPart part_;
   Tokens assured_;
-  bool tells_claim_ = false;                   // the cluster has kOwnPartsVersion
   TimePoint part_used_at_ = TimePoint::min();  // the last request that may not wait, slow line
   bucket::Permille part_reserve_ = 0;          // of its class
   TimePoint had_turn_at_ = TimePoint::min();   // the last request with a turn, slow line

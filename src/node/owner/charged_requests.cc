@@ -18,19 +18,16 @@ void ChargedRequests::make_room(base::TimePoint now) {
 void ChargedRequests::add(const ChargedRequest& charge, base::TimePoint now) {
   make_room(now);
   recent_.add(charge, now);
-  waiting_.erase(charge.ticket);
 }
 
 void ChargedRequests::expire(base::TimePoint now) {
   make_room(now);
   std::erase_if(forgotten_, [&](const auto& one) { return one.second.at + kForgottenFor < now; });
-  std::erase_if(waiting_, [&](const auto& one) { return one.second < now; });
 }
 
-bool ChargedRequests::may_have_forgotten(Ticket ticket, const Attempt& attempt) const {
+bool ChargedRequests::may_have_forgotten(const Attempt& attempt) const {
   const auto found = forgotten_.find(attempt.sender);
-  return found != forgotten_.end() && attempt.number <= found->second.number &&
-         !waiting_.contains(ticket);
+  return found != forgotten_.end() && attempt.number <= found->second.number;
 }
 
 void ChargedRequests::hand_over(Handover& handover, base::TimePoint now) const {
@@ -58,9 +55,6 @@ void ChargedRequests::inherit(const Handover& handover, base::TimePoint now) {
   }
   for (const HandedCharge& one : handover.charges) {
     add(one.request, now - one.age);
-  }
-  for (const WaitingRequest& one : handover.waiting) {
-    waiting_.try_emplace(one.ticket, now + std::min(one.left, kForgottenFor));
   }
 }
 

@@ -30,7 +30,7 @@ class ChargedRequests {
   // Null: it was not charged, or is forgotten.
   [[nodiscard]] const ChargedRequest* find(Ticket ticket) const { return recent_.find(ticket); }
   // Whether a copy of this attempt may have been charged although find() does not know it.
-  [[nodiscard]] bool may_have_forgotten(Ticket ticket, const Attempt& attempt) const;
+  [[nodiscard]] bool may_have_forgotten(const Attempt& attempt) const;
 
   void hand_over(Handover& handover, base::TimePoint now) const;
   void inherit(const Handover& handover, base::TimePoint now);
@@ -48,9 +48,6 @@ class ChargedRequests {
   // A pause or a stalled connection can delay a copy for minutes.
   RecentAnswers<ChargedRequest> recent_{RequestIds::kWindow};
   BySender forgotten_;
-  // Requests in the queue for slots of a leader with an older program, and until when. Their
-  // attempts are old, but it knew that they were not charged.
-  std::map<Ticket, base::TimePoint> waiting_;
 };
 
 }  // namespace brigade::node

@@ -60,32 +60,26 @@ MemoryBudget::MemoryBudget(std::size_t memory_max)
 // ---- keys ----
 
 bool MemoryBudget::admits_when_short(const TokenStore& store, const NewKey& key) const {
-  const QuotaKeys of_quota = quota_keys(store.buckets(), store.counters(), key.table, key.key);
-  if (KeySpace::is_whole(key.key) || of_quota.has_key ||
+  const auto* const quota = store.counters().counting(TableId(key.table).limit());
+  if (KeySpace::is_whole(key.key) || (quota != nullptr && quota->keys.contains(key.key)) ||
       store.key_limits().record(key.key) != nullptr) {
     return true;
   }
   const LoggedBuckets::Limit* logged = store.buckets().find(key.table, key.key);
-  const std::size_t keys = std::max(logged != nullptr ? logged->keys.size() : 0, of_quota.count);
+  const std::size_t keys = std::max(logged != nullptr ? logged->keys.size() : 0,
+                                    quota != nullptr ? quota->keys.size() : 0);
   const std::size_t few =
       memory_max_ / kReservedPart / kUsualKeyBytes / std::max<std::size_t>(1, use_.replicas);
   return !is_full() && keys + key.unlogged < few;
 }
 
-void MemoryBudget::take_logged(const TokenStore& store, const NewKey& key, std::string_view text) {
+void MemoryBudget::take_logged(const TokenStore& store, const NewKey& key) {
   take(MemoryUse::kBucketBytes);
   const LoggedBuckets::Limit* table = store.buckets().find(key.table, key.key);
   if (table == nullptr) {
     take(MemoryUse::kTableBytes);
   } else if (!table->ahead) {
     take(kRefundsBytes);
-  }
-  const QuotaKeys of_quota = quota_keys(store.buckets(), store.counters(), key.table, key.key);
-  if (of_quota.adds_tally) {
-    const std::size_t bytes =
-        MemoryUse::kTallyBytes + (of_quota.keeps_texts ? heap_bytes_of(text) : 0);
-    take(bytes);
-    use_.quota_bytes += MemoryUse::kBucketBytes + bytes;
   }
 }
 

@@ -79,7 +79,7 @@ class MemoryBudget {
   }
   void take(std::size_t bytes) { use_.bytes += bytes; }
   // Takes what a new key of a slow or strict limit will need in the store.
-  void take_logged(const TokenStore& store, const NewKey& key, std::string_view text);
+  void take_logged(const TokenStore& store, const NewKey& key);
   // The same for a quota with counters. `text` is empty if it is not kept.
   void take_counter(std::string_view text);
   // Takes the memory of a ban, beside `pending` that are not logged yet. False: there is none.

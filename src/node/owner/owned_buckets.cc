@@ -63,7 +63,7 @@ OwnedBuckets::OwnedBuckets(const TokenStore& store, const OwnerTerm& term, Insta
       unbroken_(unbroken_before(term)),
       in_memory_(store, term, reservations_, awaiting_shares_, now),
       ahead_(store, term.drift, term.bug, now, term.memory),
-      quotas_(store, reservations_, ahead_.old_quotas(), term.bug, term.memory),
+      quotas_(store, reservations_, term.bug, term.memory),
       grouped_(store, in_memory_) {
   if (term.handover != nullptr) {
     COVERED("a leader goes on where the last one handed over");
@@ -105,7 +105,7 @@ void OwnedBuckets::hand_over(Handover& handover, Instant now) {
   }
   handover.credits = ahead_.give_up(ahead_.limits(), room, now);
   ahead_.allowances().hand_over(handover);
-  if (store_.meta().version >= kHandedChargesVersion && bug_ != Bug::kChargesNotHandedOver) {
+  if (bug_ != Bug::kChargesNotHandedOver) {
     charged_.hand_over(handover, now.slow);
   }
 }
@@ -124,10 +124,10 @@ void OwnedBuckets::sweep(Instant now) {
 }
 
 void OwnedBuckets::add_memory_use(MemoryUse& use) const {
-  // A key with unlogged spends will soon have a record, and perhaps a tally.
-  const std::size_t unlogged = ahead_.allowances().keys();
-  use.bytes += in_memory_.bytes() + unlogged * MemoryUse::kBucketBytes;
-  quotas_.add_memory_use(unlogged, use);
+  // A key with unlogged spends will soon have a record. An unlogged counter takes about twice what
+  // it will take in the store.
+  use.bytes += in_memory_.bytes() + ahead_.allowances().keys() * MemoryUse::kBucketBytes +
+               quotas_.log().keys() * 3 * MemoryUse::kCounterBytes;
   use.reservations += reservations_.count();
 }
 
@@ -223,8 +223,8 @@ bool OwnedBuckets::decide_here(const KeyRequest& take, Found found, Instant now,
     reply.retry_after = base::Duration::max();
     return answer(Verdict::kRefused);
   }
-  if (awaiting_shares_.contains(take.limit.text) || needs_counters(*spec, store_.counters())) {
-    COVERED("a limit of few tokens waits until its parts are back");
+  if (awaiting_shares_.contains(take.limit.text) || spec->has_windows()) {
+    COVERED("a limit waits until its shares are back, and a quota for its counters");
     return answer(Verdict::kNoRights);
   }
   if (kind == bucket::LimitKind::kInMemory && table == nullptr) {
@@ -278,13 +278,11 @@ void OwnedBuckets::note_charge(const DecisionReply& reply, const Attempt& attemp
 
 bool OwnedBuckets::is_in_doubt(const OwnerRequest& request, bool strict) const {
   const DecisionRequest& asked = request.asked;
-  if (request.peeks() || asked.attempt.number == 0 ||
-      store_.meta().version < kHandedChargesVersion) {
+  if (request.peeks() || asked.attempt.number == 0) {
     return false;
   }
   // After a crash, an owner does not know what the log has charged.
-  const bool unknown =
-      asked.strict != strict || charged_.may_have_forgotten(asked.ticket, asked.attempt);
+  const bool unknown = asked.strict != strict || charged_.may_have_forgotten(asked.attempt);
   return unknown && !has_charged(asked.ticket);
 }
 
@@ -294,8 +292,7 @@ base::Duration OwnedBuckets::in_doubt_for(const OwnerRequest& request) const {
   constexpr base::Duration kUnderWay = base::seconds(1);
   const base::Duration age =
       std::min<base::Duration>(request.asked.attempt_age, Reservations::kWindow);
-  if (2 * age <= unbroken_ || store_.meta().version < kCallsVersion ||
-      bug_ == Bug::kCrashCopyUnstated) {
+  if (2 * age <= unbroken_ || bug_ == Bug::kCrashCopyUnstated) {
     return base::Duration::zero();
   }
   const bool takes = !request.peeks() || request.screening.is_banned() ||
@@ -339,11 +336,8 @@ std::optional<DecisionReply> OwnedBuckets::decide(const OwnerRequest& request, I
     reply->ticket = asked.ticket;
     const bool charged = (reply->verdict == Verdict::kAdmitted && pass != Pass::kTrial) ||
                          (asked.charge && reply->verdict == Verdict::kRefused);
-    // A reservation ends when its limit changes kind, and may not fit into a Handover.
-    const bool kept = !request.reserves() || store_.meta().version >= kHandedChargesVersion;
     // The record of a waiting call answers the copies of its report.
-    if (charged && (report ? reply->call == 0 : asked.cost > Tokens{}) && !request.peeks() &&
-        kept) {
+    if (charged && (report ? reply->call == 0 : asked.cost > Tokens{}) && !request.peeks()) {
       charged_.add(charge_of(*reply, asked.attempt), now.slow);
     }
   }

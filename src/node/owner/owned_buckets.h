@@ -111,7 +111,6 @@ class OwnedBuckets {
     changed_.reset();
     changed_keys_.clear();
     ahead_.moves().set_changing({});
-    quotas_.end_change();
     ahead_.allowances().set_changing(false);
   }
   [[nodiscard]] bool change_under_way() const { return changed_.has_value(); }

@@ -227,7 +227,7 @@ void OwnedBuckets::reload_regrouped(Instant now) {
 }
 
 void OwnedBuckets::follow(const Configure& change, Instant now) {
-  quotas_.follow(change, now);
+  quotas_.follow(change);
   if (change.prune) {
     follow(now);  // it does not name what it deleted
     return;

@@ -86,7 +86,7 @@ bool converts_large_loss(const bucket::LimitSpec& after, const LeadersTables& ta
     return !is_passing(logged) &&
            short_lack(logged, tables.stamp, kWindowWaits) > largest_loss(logged.keys.terms().size);
   };
-  return after.has_windows() && after.per_key && store.meta().version >= kCountersVersion &&
+  return after.has_windows() && after.per_key &&
          std::ranges::any_of(store.buckets().tables_of(after.name), lacks_much);
 }
 

@@ -28,7 +28,6 @@ PrepaidBuckets::PrepaidBuckets(const TokenStore& store, base::Drift drift, Bug b
       drift_(drift),
       bug_(bug),
       clock_(store.meta().stamp, drift, now),
-      old_quotas_(store, *this, bug, now),
       allowances_(store, bug, now),
       moves_(store),
       next_stamp_(now.slow + kStampEvery),
@@ -163,9 +162,6 @@ PrepaidBuckets::Holding PrepaidBuckets::holding(const KeyRequest& take,
 
 bool PrepaidBuckets::decide(const KeyRequest& take, const bucket::LimitSpec& spec, Instant now,
                             DecisionReply& reply) {
-  if (spec.has_windows() && !old_quotas_.windows().is_logged(spec, now)) {
-    return false;  // what is left of the last window ends with it, however long it takes
-  }
   if (allowances_.inherited(take.limit.text) > Tokens{}) {
     return false;
   }
@@ -182,8 +178,7 @@ bool PrepaidBuckets::decide(const KeyRequest& take, const bucket::LimitSpec& spe
   const Tokens total = key.total;
   const Tokens floor = spec.kept_from(take.priority, size);
   const auto wait_for = [&](Tokens tokens) {
-    return spec.has_windows() ? old_quotas_.windows().wait_for(spec, tokens, now)
-                              : view->terms.rate.derated(drift_).time_for(tokens);
+    return view->terms.rate.derated(drift_).time_for(tokens);
   };
   const bool looks = take.peek || take.cost == Tokens{};
   const bool over = take.cost > Tokens{} && total - take.cost < floor;
@@ -208,9 +203,6 @@ bool PrepaidBuckets::decide(const KeyRequest& take, const bucket::LimitSpec& spe
     reply.retry_after = wait_for(spec.needed({}) + floor - after);
   } else {
     reply.verdict = Verdict::kAdmitted;
-  }
-  if (spec.has_windows() && !looks && !take.is_trial() && after < total) {
-    old_quotas_.notes().spends(take.limit.text, take.key, take.text);
   }
   const Tokens left = take.peek || take.is_trial() ? total : after;
   reply.remaining = spec.charges ? left : std::max(Tokens{}, left);
@@ -348,9 +340,7 @@ std::optional<SpendAhead> PrepaidBuckets::flush(const HeldRequests& waiting, Ins
   SpendAhead command{.stamp = stamp(now), .spends = {}};
   moves_.begin_entry();
   if (!allowances_.add_deductions(command)) {
-    old_quotas_.windows().add_due(command.spends, kSpendsMax, now);
     const std::map<LedgerId, Need> all = needs(waiting, now);
-    old_quotas_.add_windows_of_moves(moves_, command.spends);
     allowances_.add_handed(command, now);
     for (const auto& [id, need] : all) {
       if (need.cheapest) {
@@ -368,10 +358,8 @@ std::optional<SpendAhead> PrepaidBuckets::flush(const HeldRequests& waiting, Ins
     add_returns(command, now);
     add_idle_returns(command, now);
     allowances_.add_batch(command, now);
-    old_quotas_.notes().add_to(command, waiting, *this, now);
   }
-  const bool stamp_due =
-      (keeps_time() && now.slow >= next_stamp_) || !command.texts.empty() || moves_.needs_entry();
+  const bool stamp_due = (keeps_time() && now.slow >= next_stamp_) || moves_.needs_entry();
   if (command.spends.empty() && command.spent.empty() && command.allowances.empty() && !stamp_due) {
     return std::nullopt;
   }
@@ -470,8 +458,7 @@ void PrepaidBuckets::answered() {
 
 void PrepaidBuckets::applied(const SpendAhead& command, const Outcome& outcome, Instant now) {
   answered();
-  allowances_.applied(command, outcome, stamp(now));
-  old_quotas_.notes().applied(command);
+  allowances_.applied(command);
   if (limits_.size() > store_.buckets().limits()) {
     std::erase_if(limits_, [&](const std::string& name) {
       return store_.limit(name) == nullptr && store_.buckets().find(TableId(name)) == nullptr;
@@ -479,10 +466,7 @@ void PrepaidBuckets::applied(const SpendAhead& command, const Outcome& outcome, 
   }
   for (std::size_t i = 0; i < command.spends.size() && i < outcome.changes.size(); ++i) {
     const AheadSpend& spend = command.spends[i];
-    if (spend.window != 0) {
-      old_quotas_.windows().applied(spend.ledger.limit);
-    }
-    const bool listed = spend.window == 0 && allowances_.settle(spend.ledger, stamp(now));
+    const bool listed = allowances_.settle(spend.ledger, stamp(now));
     if (outcome.changes[i] != Applied::kDone) {
       continue;
     }
@@ -511,7 +495,6 @@ void PrepaidBuckets::applied(const SpendAhead& command, const Outcome& outcome, 
 
 void PrepaidBuckets::failed() {
   answered();
-  old_quotas_.windows().failed();
   allowances_.failed();
   for (const auto& [id, implicit] : wanted_) {
     if (bucket::Prepaid* credit = credit_of(id)) {
@@ -584,7 +567,7 @@ base::TimePoint PrepaidBuckets::next_deadline(Instant now) const {
   if (in_flight_) {
     return base::kNever;
   }
-  if (!wanted_.empty() || old_quotas_.windows().has_due() || next_return_ || !idle_.empty()) {
+  if (!wanted_.empty() || next_return_ || !idle_.empty()) {
     return now.slow;
   }
   return std::min(

@@ -33,7 +33,6 @@
 #include "base/flatten.h"
 #include "base/time.h"
 #include "node/features/allowance/owner/allowances.h"
-#include "node/features/quotas/owner/v9/bucket_quotas.h"
 #include "node/owner/chunk_sizes.h"
 #include "node/owner/held_requests.h"
 #include "node/owner/key_moves.h"
@@ -85,9 +84,6 @@ class PrepaidBuckets {
   // outcome comes to applied() or failed().
   std::optional<SpendAhead> flush(const HeldRequests& waiting, Instant now);
   [[nodiscard]] bool in_flight() const { return in_flight_; }
-  // Windows that have begun are logged with the next entry.
-  [[nodiscard]] BucketQuotas& old_quotas() { return old_quotas_; }
-  [[nodiscard]] const BucketQuotas& old_quotas() const { return old_quotas_; }
   [[nodiscard]] Allowances& allowances() { return allowances_; }
   [[nodiscard]] const Allowances& allowances() const { return allowances_; }
   [[nodiscard]] KeyMoves& moves() { return moves_; }
@@ -110,11 +106,7 @@ class PrepaidBuckets {
   [[nodiscard]] base::TimePoint next_deadline(Instant now) const;
 
   [[nodiscard]] RoomWaits room_waits(Instant now) const {
-    return {.store = store_,
-            .old_quotas = old_quotas_,
-            .memory = *memory_,
-            .stamp = stamp(now),
-            .now = now};
+    return {.store = store_, .stamp = stamp(now), .now = now};
   }
   // The shard's time by this leader's clock.
   [[nodiscard]] ShardTime stamp(Instant now) const { return clock_.stamp(now); }
@@ -183,7 +175,7 @@ class PrepaidBuckets {
         .unlogged = key.allowance != nullptr ? key.allowance->keys() : 0};
     const bool fits = take.has_room() || memory_->admits(store_, unseen);
     if (fits && !take.peek && !take.is_trial() && memory_->is_limited()) {
-      memory_->take_logged(store_, unseen, take.text);
+      memory_->take_logged(store_, unseen);
     }
     return fits;
   }
@@ -214,7 +206,6 @@ class PrepaidBuckets {
   base::Drift drift_;
   Bug bug_;
   ShardClock clock_;
-  BucketQuotas old_quotas_;
   Allowances allowances_;
   KeyMoves moves_;
   ChunkSizes chunks_;

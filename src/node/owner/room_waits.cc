@@ -36,18 +36,11 @@ base::Duration RoomWaits::of(const bucket::LimitSpec& spec, std::string_view tab
   if (logged == nullptr) {
     return base::Duration::zero();
   }
-  const bool at_max_keys = !store.buckets().has_room(*logged, store.max_keys(table));
-  Tokens lack = lack_of_fullest(logged->keys, key, base::TimePoint(stamp));
-  if (!at_max_keys && spec.has_windows()) {
-    lack = memory.is_held_by_quotas() ? spec.burst : Tokens{};
-  }
+  const Tokens lack = lack_of_fullest(logged->keys, key, base::TimePoint(stamp));
   if (lack == Tokens{}) {
     return base::Duration::zero();
   }
-  const base::Duration wait =
-      spec.has_windows() ? old_quotas.windows().wait_for(spec, std::min(lack, spec.burst), now)
-                         : std::min(spec.rate.time_for(lack), base::Duration::max() / 2);
-  return wait + kSweptWithin;
+  return std::min(spec.rate.time_for(lack), base::Duration::max() / 2) + kSweptWithin;
 }
 
 }  // namespace brigade::node

@@ -4,8 +4,7 @@
 #include <string_view>
 
 #include "bucket/key_buckets.h"
-#include "node/features/quotas/owner/v9/bucket_quotas.h"
-#include "node/owner/memory_budget.h"
+#include "node/store/token_store.h"
 
 namespace brigade::node {
 
@@ -16,8 +15,6 @@ namespace brigade::node {
 // The waits of slow and strict limits.
 struct RoomWaits {
   const TokenStore& store;
-  const BucketQuotas& old_quotas;
-  const MemoryBudget& memory;
   ShardTime stamp;
   Instant now;
 

@@ -80,27 +80,22 @@ void StrictBatches::decide(Requester from, const OwnerRequest& request, Tokens f
                                .no_room = no_room,
                                .only_counts = asked.only_counts},
                     now});
-  // The limit may change before the take is applied.
-  if (store.meta().version >= kStrictClassVersion) {
-    takes_.back().command.priority = asked.priority;
-  }
-  if (StrictTake& take = takes_.back().command; store.meta().version >= kCallsVersion) {
-    take.call = asked.call;
-    take.report = *asked.report;
-    if (take.report) {
-      take.report->window = window;
-    }
+  StrictTake& take = takes_.back().command;
+  take.priority = asked.priority;  // the limit may change before the take is applied
+  take.call = asked.call;
+  take.report = *asked.report;
+  if (take.report) {
+    take.report->window = window;
   }
   const ConfigRecord* limit = asked.key_text.empty() ? nullptr : store.limit(asked.ledger.limit);
   // A refund that is applied first may erase the key's counter, and its text with it. So may that
   // of a waiting request's earlier try.
   const bool may_erase = may_refund_ || takes_.size() > kBatchMax || asked.queue;
-  may_refund_ = may_refund_ || takes_.back().command.report.has_value();
+  may_refund_ = may_refund_ || take.report.has_value();
   if (limit != nullptr &&
-      (!limit->spec.match.empty() ||
-       (!request.peeks() && !no_room &&
-        lacks_key_text(store.buckets(), store.counters(), asked.ledger, may_erase)))) {
-    takes_.back().command.key_text = asked.key_text;
+      (!limit->spec.match.empty() || (!request.peeks() && !no_room &&
+                                      lacks_key_text(store.counters(), asked.ledger, may_erase)))) {
+    take.key_text = asked.key_text;
   }
 }
 
@@ -130,11 +125,9 @@ void StrictBatches::settle(NodeId from, const SettlementRequest& request, const 
                                    .actual = request.actual,
                                    .holder = request.holder,
                                    .cost = request.cost}});
-  settles_.back().command.calls_off = request.calls_off && store.meta().version >= kSlidingVersion;
-  if (store.meta().version >= kCallsVersion) {
-    settles_.back().command.call = request.call;
-    settles_.back().command.settler = request.settler;
-  }
+  settles_.back().command.calls_off = request.calls_off;
+  settles_.back().command.call = request.call;
+  settles_.back().command.settler = request.settler;
 }
 
 std::vector<Requester> StrictBatches::take_settles(
@@ -268,8 +261,6 @@ void StrictBatches::add_waits(const StrictBatch& batch, const RoomWaits& waits,
                             : counters.wait_for(*table, spec, take.ledger.key, needed, waits.now);
     } else if (lacks_room) {
       one.retry_after = waits.of(spec, spec.name, take.ledger.key);
-    } else if (engine == Engine::kStrictOldQuota && !spec.blocked() && needed <= spec.burst) {
-      one.retry_after = counters.wait_for(spec, needed - one.remaining, waits.now);
     }
   }
 }

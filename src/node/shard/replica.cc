@@ -96,6 +96,9 @@ void Replica::start_leading(Instant now) {
       core_.log().applied() < core_.first_of_term()) {
     return;
   }
+  if (store_.meta().version < kOldestVersion && config_.rules.bug != Bug::kServesBeforeRaise) {
+    return raise_before_serving(now);
+  }
   // It counts only directly before our own first entry: else its leader may have gone on since.
   const bool counts = handover_ && (handover_->index.next() == core_.first_of_term() ||
                                     config_.rules.bug == Bug::kStaleHandover);
@@ -112,10 +115,6 @@ void Replica::start_leading(Instant now) {
                                 .work = work_,
                                 .memory = config_.memory},
                   handover, wall_clock_, std::exchange(awaiting_election_, {}), now);
-  // Before any command, so that a new cluster applies none by the rules of an old version.
-  if (store_.meta().version == kOldestVersion && known_by_all_ > kOldestVersion) {
-    leader_->propose(RaiseVersion{.version = known_by_all_}, now);
-  }
 }
 
 void Replica::stop_leading() {
@@ -182,8 +181,9 @@ void Replica::follow_calendar(const WallClock& clock, Instant now) {
 
 void Replica::apply_one(const raft::Entry& entry, Instant now) {
   uncompacted_bytes_ += entry.data.size();
+  // A leader that must first raise the version still needs the Handover afterwards.
   if (handover_ && handover_->index.next() < entry.id.index &&
-      config_.rules.bug != Bug::kStaleHandover) {
+      store_.meta().version >= kOldestVersion && config_.rules.bug != Bug::kStaleHandover) {
     handover_.reset();
   }
   const base::TimePoint due = std::exchange(state_due_, now.slow);

@@ -110,7 +110,7 @@ class Replica {
   }
 
   // ---- state ----
-  // Leads and has applied its term's first entry.
+  // Leads, has applied its term's first entry, and is at kOldestVersion or later.
   [[nodiscard]] bool serves() const { return leader_.has_value(); }
   [[nodiscard]] bool hands_over() const { return leader_ && leader_->rotation().under_way(); }
   // Stands for election or has just won it: requests may wait here for the outcome.
@@ -166,6 +166,7 @@ class Replica {
   // Whether it must wait for the cluster's version; then who asked for it has been told, or asks
   // again.
   bool too_new(const Requester& requester, const Command& command);
+  void raise_before_serving(Instant now);
   void raise_version(const PlacementOrder& order, Instant now);
   void check_state(Instant now);
   void look_at_state(const raft::EntryId& entry, const CheckState& check, Instant now);

@@ -39,6 +39,17 @@ bool Replica::too_new(const Requester& requester, const Command& command) {
   return true;
 }
 
+// Every peer that is accepted knows kOldestVersion, so no member is asked: one that is dead would
+// stop the shard for good. Nothing else is proposed meanwhile, so an unapplied entry is this one.
+void Replica::raise_before_serving(Instant now) {
+  if (core_.log().applied() == core_.log().last()) {
+    const RaiseVersion raise{.version = std::max(kOldestVersion, known_by_all_)};
+    core_.step(raft::Propose{.data = base::Bytes(codec_.encode(Command(raise))),
+                             .ticket = totals_.next_ticket++},
+               now.slow);
+  }
+}
+
 void Replica::raise_version(const PlacementOrder& order, Instant now) {
   known_by_all_ = std::min(placement_.known_by_all(order), config_.version);
   if (known_by_all_ > store_.meta().version && !leader_->rotating()) {

@@ -1,7 +1,7 @@
 // Which code decides the requests of a key. Callers look that up once, and switch on it.
 //
-// It depends on stored state: a quota is a bucket below cluster version 10, and until its
-// conversion begins (protocol 6.18). So nobody keeps the result beyond a turn.
+// It depends on stored state: a quota has no counters until its conversion begins (protocol 6.18).
+// So nobody keeps the result beyond a turn.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ enum class Engine : std::uint8_t {
   kOwnedCounter,
   kStrictBucket,
   kStrictCounter,
-  kStrictOldQuota  // it has windows, and still buckets
+  kStrictOldQuota  // it has windows, and no counters: only a stored entry is decided so
 };
 
 struct KeyEngine {

@@ -197,27 +197,26 @@ bool KeyLimits::is_plan_due(const KeyHash& key, std::int64_t wall_ms) const {
          });
 }
 
-std::vector<KeyChange> KeyLimits::ended(std::int64_t wall_ms, ClusterVersion version,
+std::vector<KeyChange> KeyLimits::ended(std::int64_t wall_ms,
                                         const std::function<bool(const LedgerId&)>& only) const {
-  const bool layered = version >= kLayersVersion && wall_ms > 0;
   std::vector<KeyChange> all;
-  const auto add = [&](const KeyHash& key, std::int64_t end) {
+  const auto add = [&](const KeyHash& key) {
     const KeyRecord& known = *record(key);
     all.push_back({.act = KeyChange::Act::kOverride,
                    .id = known.id,
                    .key = known.key,
-                   .rule = {.author = {}, .reason = {}, .expires_ms = end}});
+                   .rule = {.author = {}, .reason = {}, .expires_ms = wall_ms}});
   };
   for (auto it = ends_.begin(); it != ends_.end() && it->first <= wall_ms && all.size() < kEndedMax;
        ++it) {
     if (!only || only(record(it->second)->id)) {
-      add(it->second, layered ? wall_ms : it->first);
+      add(it->second);
     }
   }
-  if (layered && all.empty() && !only) {
+  if (wall_ms > 0 && all.empty() && !only) {
     for (auto it = old_overrides_.begin(); it != old_overrides_.end() && all.size() < kEndedMax;
          ++it) {
-      add(*it, wall_ms);
+      add(*it);
     }
   }
   return all;

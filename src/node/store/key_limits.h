@@ -93,13 +93,12 @@ class KeyLimits {
   }
   // Whether the key's plan should have ended or changed by this time.
   [[nodiscard]] bool is_plan_due(const KeyHash& key, std::int64_t wall_ms) const;
-  // Ends what was said by hand until this time, of at most kEndedMax keys. From kLayersVersion on
-  // the same changes convert old overrides. With `only`, it ends only layers, and only of the keys
+  // Ends what was said by hand until this time, of at most kEndedMax keys. The
+  // same changes convert old overrides. With `only`, it ends only layers, and only of the keys
   // that it picks.
   static constexpr std::size_t kEndedMax = 1024;
   [[nodiscard]] std::vector<KeyChange> ended(
-      std::int64_t wall_ms, ClusterVersion version,
-      const std::function<bool(const LedgerId&)>& only = {}) const;
+      std::int64_t wall_ms, const std::function<bool(const LedgerId&)>& only = {}) const;
 
  private:
   using Policy = std::shared_ptr<const ConfigRecord>;

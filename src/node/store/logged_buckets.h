@@ -294,7 +294,7 @@ class LoggedBuckets {
   [[nodiscard]] static BucketsRecord record_of(const Limits::value_type& named);
 
   Bug bug_;
-  ClusterVersion version_ = kOldestVersion;
+  ClusterVersion version_ = MetaRecord().version;
   bucket::Forget forgets_ = bucket::Forget::kAsFull;
   Limits limits_;
   UsageTables usage_;

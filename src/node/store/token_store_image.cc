@@ -38,7 +38,6 @@ bool TokenStore::visit_records(RecordPosition& from, std::size_t most,
     visit_others(visit);
     from = {.part = Part::kPlanKeys};
   }
-  // Without such keys no walk stops here, so an older program never sees this position.
   if (from.part == Part::kPlanKeys) {
     if (catalog_.key_limits().visit_plan_records(from.bucket, most, visit)) {
       return true;

@@ -89,7 +89,6 @@ struct LimitView {
 };
 struct ThrottleView {
   std::vector<std::pair<std::string, ThrottleReport>> nodes;  // by name
-  std::vector<std::string> uncounted;                         // members with an older program
 };
 struct BreakerView {
   std::string node;
@@ -98,7 +97,7 @@ struct BreakerView {
 };
 struct BreakersView {
   std::vector<BreakerView> opened;   // those that ever did; the others are closed
-  std::vector<std::string> unknown;  // members that did not answer, or have an older program
+  std::vector<std::string> unknown;  // members that did not answer
 };
 // A change that the node's own files ask for, and that the cluster has refused.
 struct SkippedView {

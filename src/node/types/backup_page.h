@@ -19,11 +19,11 @@ struct BackupPosition {
     kKeys,
     kReservations,  // the request ids of strict reservations
     kIds,
-    kBans,  // this and the next from kCustomersVersion on
+    kBans,
     kUsage,
-    kCounters,  // this and the next from kCountersVersion on
+    kCounters,
     kNotices,
-    kWindows  // from kSlidingVersion on
+    kWindows
   };
   Part part = Part::kSummary;
   std::string limit = {};
@@ -32,7 +32,7 @@ struct BackupPosition {
 
 // The first page of a backup has the seed and no contents.
 struct BackupPage {
-  ClusterVersion version = kBackupVersion;  // that a program must know to read it
+  ClusterVersion version = kOldestVersion;  // that a program must know to read it
   std::uint64_t seed = 0;
   bool one_owner = false;  // as in KeySeed
   std::uint32_t shards = 1;

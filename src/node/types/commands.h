@@ -167,7 +167,7 @@ struct StrictTake {
   bool charge = false;        // taken below zero, too
   std::string key_text = {};  // if the store needs it, and from kCustomersVersion on
   bool no_room = false;       // the leader has no memory for the key, if it is new
-  std::string priority = {};  // from kStrictClassVersion on; the log then ignores `floor`
+  std::string priority = {};  // the log then ignores `floor`
   bool only_counts = false;   // as in DecisionRequest; only of a limit with counters
   CallName call = {};         // these two from kCallsVersion on
   std::optional<UseReport> report = {};
@@ -283,11 +283,6 @@ struct HandedCharge {
   ChargedRequest request;
   base::Duration age{0};
 };
-// A request that has waited for a slot, and of which no copy was charged.
-struct WaitingRequest {
-  std::uint64_t ticket = 0;
-  base::Duration left{0};  // until its node stops asking
-};
 struct Handover {
   // The most keys of `limits` and `credits` together, also in a Configure.
   static constexpr std::size_t kKeysMax = 32'768;
@@ -306,9 +301,8 @@ struct Handover {
   // Counts towards bans, and bans that no entry has yet (protocol 12.2).
   std::vector<bucket::CountedRefusals> refusals = {};
   std::vector<BanRecord> bans = {};
-  std::vector<HandedCharge> charges = {};        // the oldest first; from kHandedChargesVersion on
-  std::vector<ForgottenCharges> forgotten = {};  // likewise; covers those that are not listed
-  std::vector<WaitingRequest> waiting = {};      // only from older programs; not in `forgotten`
+  std::vector<HandedCharge> charges = {};        // the oldest first
+  std::vector<ForgottenCharges> forgotten = {};  // covers those that are not listed
   std::int64_t refusals_at_ms = 0;         // when they were listed, by the wall clock; 0: not known
   std::vector<OpenAdvance> advances = {};  // their reservations are among `reservations`
   std::vector<HandedQueue> queues = {};
@@ -425,7 +419,7 @@ struct Outcome {
   // Of a Configure that only overrides one key, from kLayersVersion on.
   KeyLayers layers = {};
   KeyLayers removed = {};
-  std::optional<ToppedUp> topped_up = {};  // a leader of an earlier release does not tell it
+  std::optional<ToppedUp> topped_up = {};
 
   // Ends the reason of a refusal that passes by itself (G7). Released leaders send this text too.
   static constexpr std::string_view kPasses = "try again shortly";

@@ -95,7 +95,7 @@ struct ShareResize {
 };
 
 struct ExplainReport {
-  bool answered = false;  // false from a program before kCustomersVersion
+  bool answered = false;  // the survey has asked for it
   LastRefusal last;
   base::Duration sees_back{0};             // the node has forgotten no refusal that is younger
   std::vector<PlannedShare> shares;        // from the leader of a spread limit's shard
@@ -132,7 +132,7 @@ struct KeyCount {
 };
 
 struct UsersReport {
-  bool answered = false;  // false from a program before kCustomersVersion
+  bool answered = false;  // the survey has asked for it
   bool crowded = false;   // for a time, the node had no room to count this limit
   base::Duration uptime{0};
   std::vector<KeyCount> keys;

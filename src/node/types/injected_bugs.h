@@ -182,7 +182,7 @@ namespace brigade::node {
   BUG(kOldSeedDecided, kBackup, "B6: an owner decides keys that were hashed with the old seed") \
   BUG(kThrottlesRestoredFull, kBackup, "B7: keys of CL.THROTTLE that a backup lacks start full") \
   /* Use by key */ \
-  BUG(kUseFromLog, kCounters, "U2: a listing counts credit, and not the unlogged spends") \
+  BUG(kUseFromLog, kCounters, "6.16: a listing lacks the unlogged spends") \
   BUG(kUseUncorrected, kDirected, \
       "U3: the tally of an ended window counts credit, and not the unlogged spends") \
   BUG(kLossUnannounced, kCounters, "U4: a listing calls itself exact after a crash") \
@@ -269,7 +269,7 @@ namespace brigade::node {
   BUG(kGuestDropsReports, kDirected, "a guest stops before it has delivered what it accepted") \
   BUG(kMissedGuestReclaimed, kDirected, "a leader frees the shares of a guest that gossip misses") \
   BUG(kGuestKeepsState, kMix, "a guest joins another cluster with what it had in the old one") \
-  BUG(kServesBeforeRaise, kDirected, "a leader serves before it has raised an old shard's version") \
+  BUG(kServesBeforeRaise, kDirected, "8.5: a leader serves before it raises an old version") \
   BUG(kGateOpen, kDirected, "a node answers commands from a part of the limits") \
   BUG(kOtherKeysRate, kPlans, "keys of a blocked limit all drain at the first one's rate") \
   /* Ceilings */ \

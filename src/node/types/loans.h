@@ -14,7 +14,7 @@ constexpr int kByHand = 10;
 
 // Why a node lent nothing for an operator's transfer. The numbers are sent between nodes.
 enum class LoanRefusal : std::uint8_t {
-  kUnstated,  // it lent, the request was no transfer, or its program is older
+  kUnstated,  // it lent, or the request was no transfer
   kOtherVersion,
   kDraining,
   kNoLend,

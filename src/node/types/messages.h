@@ -239,7 +239,7 @@ struct DecisionReply {
   bool unknown = false;    // may or may not have been taken: ask again under the same id
   NodeId leader;
   Verdict verdict = Verdict::kRefused;
-  Reason reason = Reason::kNone;  // with kRefused, unless it is kEmpty. Older programs state none
+  Reason reason = Reason::kNone;  // with kRefused, unless it is kEmpty
   Tokens remaining;               // below zero: in debt
   base::Duration retry_after{0};
   bool again = false;   // another request with this id, or another copy of this one, was charged
@@ -425,7 +425,7 @@ struct SurveyRequest {
   LedgerId only = {};        // of these: one limit's, or one key
   std::string refused = {};  // also which keys of this limit are refused most
   // Buckets and pools of some limits are enough: of those that are named, and the buckets of so
-  // many of the busiest. From kManyLimitsVersion on.
+  // many of the busiest.
   bool partial = false;
   std::vector<std::string> limits = {};
   std::uint32_t busiest = 0;
@@ -434,7 +434,7 @@ struct SurveyRequest {
   std::string users = {};         // also the largest users of this limit
   std::int64_t users_since_ms = 0;
   BansQuery bans = {};
-  // A page of the keys: so many of each shard, from there on. 0: all. Older programs ignore these.
+  // A page of the keys: so many of each shard, from there on. 0: all.
   std::uint32_t keys_per_shard = 0;
   LedgerId keys_from = {};
   bool only_overrides = false;  // keys without an override may be left out
@@ -516,7 +516,7 @@ struct SurveyReply {
   std::vector<AdaptStatus> adapting = {};  // of the shards led here
   std::vector<SlotsStatus> slots = {};     // by limit, of the shards that are or were led here
   std::vector<WatchStatus> watches = {};   // of the limits whose home is led here
-  ThrottleReport throttle = {};            // zero from a program before kCustomersVersion
+  ThrottleReport throttle = {};
   ExplainReport explained = {};
   UsersReport users = {};
   // Of the shards led here: those that were asked for, or else the pauses of whole limits.

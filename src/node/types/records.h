@@ -18,11 +18,11 @@ namespace brigade::node {
 
 // One per shard.
 struct MetaRecord {
-  ShardTime stamp{0};      // the largest shard time applied
-  Version config_version;  // index of the last Configure that changed a limit of this shard
-  LedgerId swept;          // where the next sweep of buckets goes on (logged_buckets.h)
-  Version last_deletion;   // of a limit whose home is this shard
-  ClusterVersion version = kOldestVersion;
+  ShardTime stamp{0};          // the largest shard time applied
+  Version config_version;      // index of the last Configure that changed a limit of this shard
+  LedgerId swept;              // where the next sweep of buckets goes on (logged_buckets.h)
+  Version last_deletion;       // of a limit whose home is this shard
+  ClusterVersion version = 1;  // a log begins with this one, whichever program has founded it
   RestoreState restore = {};
   KeySeed seed = {};
   ShardTime calls_forgotten{0};  // calls until then may be billed, and have no record

@@ -9,12 +9,8 @@
 #include <vector>
 
 #include "node/types/decision.h"
-#include "node/types/versions.h"
 
 namespace brigade::node {
-
-// Programs that know this version understand them.
-constexpr ClusterVersion kRelayVersion = 13;
 
 // What a proxy can set of an AcquireRequest.
 struct RelayedAcquire {

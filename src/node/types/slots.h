@@ -30,9 +30,7 @@ struct SlotAsk {
   std::uint64_t boot = 0;    // of the process that asks
   KeyHash name;              // by which a proxy settles it; zero: none
   std::uint64_t tenant = 0;  // zero: none
-  // So far, and how much longer it may. Only a leader with an older program queues it by these.
-  Duration waited{0};
-  Duration wait{0};
+  Duration wait{0};          // how much longer it may
 };
 
 // What a DecisionReply adds for a limit with slots.

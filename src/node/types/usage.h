@@ -162,7 +162,7 @@ struct UsageRow {
 struct UsageReply {
   ShardId shard;
   std::uint64_t ticket = 0;
-  bool counts = false;        // false: the shard's cluster version is too old
+  bool counts = true;         // a node of 0.4.0 lists nothing without it
   bool restoring = false;     // a restore is unfinished
   std::uint64_t restore = 0;  // the number of the latest one
   CountedWindow present = {};

@@ -55,8 +55,6 @@ class Allowance {
              ShardTime now);
   // Returns false if the key is not listed.
   bool refund(const KeyHash& key, Tokens amount, ShardTime now);
-  // A calendar window has begun.
-  void refill(ShardTime now) { levels_.refill(base::TimePoint(now)); }
 
   // ---- the log; `log` is the limit's table there ----
 

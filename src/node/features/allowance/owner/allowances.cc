@@ -68,7 +68,7 @@ bool Allowances::add_deductions(SpendAhead& command) const {
 void Allowances::note_wait(const LedgerId& id, const BucketTerms& implicit, Tokens cost,
                            SpendAhead& command, Instant now) {
   const std::string& limit = id.limit;
-  if (store_.meta().version < kAllowanceVersion || open_.find(limit) != open_.end()) {
+  if (open_.find(limit) != open_.end()) {
     return;
   }
   const auto view = store_.ahead(limit, id.key, implicit, command.stamp);
@@ -182,10 +182,8 @@ void Allowances::set_changing(bool changing) {
 }
 
 void Allowances::hand_over(Handover& handover) const {
-  if (store_.meta().version >= kKeptAllowancesVersion) {
-    for (const auto& [limit, opening] : kept_) {
-      handover.allowances.push_back(opening);
-    }
+  for (const auto& [limit, opening] : kept_) {
+    handover.allowances.push_back(opening);
   }
 }
 
@@ -279,7 +277,7 @@ bool Allowances::pass(Allowance& allowance, KeyHash& from, Allowance::Budget& bu
   return true;
 }
 
-void Allowances::applied(const SpendAhead& command, const Outcome& outcome, ShardTime now) {
+void Allowances::applied(const SpendAhead& command) {
   for (const AllowanceChange& change : command.allowances) {
     inherited_.erase(change.limit);
     const auto found = open_.find(change.limit);
@@ -298,13 +296,6 @@ void Allowances::applied(const SpendAhead& command, const Outcome& outcome, Shar
       const LoggedBuckets::Limit* log = logged(one.second.opening());
       return log != nullptr && log->keys.fresh(base::TimePoint(command.stamp)) != bucket::Spent{};
     });
-  }
-  for (std::size_t i = 0; i < command.spends.size() && i < outcome.changes.size(); ++i) {
-    const AheadSpend& spend = command.spends[i];
-    const bool begun = spend.window != 0 && outcome.changes[i] == Applied::kDone;
-    if (Allowance* const allowance = begun ? find(spend.ledger.limit) : nullptr) {
-      allowance->refill(now);
-    }
   }
 }
 

@@ -105,7 +105,7 @@ class Allowances {
   Tokens add_unlogged(const LedgerId& id, SpendAhead& command);
   // Goes on with the pass over all unlogged spends, and adds the closings that are due.
   void add_batch(SpendAhead& command, Instant now);
-  void applied(const SpendAhead& command, const Outcome& outcome, ShardTime now);
+  void applied(const SpendAhead& command);
   // Returns whether the key was listed, in which case its credit is up to date now.
   bool settle(const LedgerId& id, ShardTime now);
   void settle(const LimitCredits& spent, ShardTime now);

@@ -232,7 +232,7 @@ void BanGate::begin(const DecisionRequest& request, const bucket::BanSpec& rule,
 // ---- the log ----
 
 std::optional<ChangeBans> BanGate::next_entry(Instant now) {
-  if (proposed_ || !may_log() || now.slow < next_entry_) {
+  if (proposed_ || now.slow < next_entry_) {
     return std::nullopt;
   }
   ChangeBans entry{.ended_by_ms = std::max<std::int64_t>(0, clock_.ms_at(now))};
@@ -255,7 +255,7 @@ bool BanGate::has_unlogged(const std::vector<KeyHash>& keys) const {
 }
 
 base::TimePoint BanGate::next_deadline() const {
-  return !proposed_ && !unlogged_.empty() && may_log() ? next_entry_ : base::kNever;
+  return !proposed_ && !unlogged_.empty() ? next_entry_ : base::kNever;
 }
 
 void BanGate::applied(const Command& command, bool ours) {
@@ -320,15 +320,9 @@ void BanGate::follow(const Configure& change) {
 }
 
 void BanGate::hand_over(Handover& handover, Instant now) const {
-  if (!may_log()) {
-    return;
-  }
   handover.refusals = counter_.list(kHandedOver, now.slow);
-  if (!handover.refusals.empty() && context_.store.meta().version >= kRefusalLimitsVersion) {
+  if (!handover.refusals.empty()) {
     handover.refusals_at_ms = clock_.ms_at(now);
-  }
-  for (bucket::CountedRefusals& counted : handover.refusals) {
-    counted.limit = context_.store.meta().version >= kRefusalLimitsVersion ? counted.limit : 0;
   }
   for (auto ban = unlogged_.begin(); ban != unlogged_.end() && handover.bans.size() < kBansInEntry;
        ++ban) {

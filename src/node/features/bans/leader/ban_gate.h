@@ -134,7 +134,6 @@ class BanGate {
   void follow(const Configure& change);
   void logged(const std::vector<BanRecord>& bans);
   void mark(std::string_view limit) { limits_.set(base::HashedName(limit).hash % kLimitBits); }
-  [[nodiscard]] bool may_log() const { return context_.store.meta().version >= kCustomersVersion; }
 
   const LeaderContext& context_;
   std::bitset<kLimitBits> limits_;  // by the hash of the name; no bit is cleared within a term

@@ -5,7 +5,6 @@
 #include "node/admin/commands.h"
 #include "node/admin/key_commands.h"
 #include "node/admin/propose_step.h"
-#include "node/admin/version_check.h"
 #include "node/types/key_space.h"
 
 namespace brigade::node {
@@ -43,8 +42,7 @@ class CreditCommand final : public ProposingCommand {
                            .this_window = request_.this_window}};
     entries_.propose(space.home(key, context_.shards()), Configure{.top_up = std::move(top_up)},
                      now);
-    auto mistake = mistake_in_credit(request_, spec);
-    return mistake ? mistake : refusal_below(kBillingVersion, context_.node, "credit");
+    return mistake_in_credit(request_, spec);
   }
 
   std::optional<AdminReply> result(Instant now) override {

@@ -122,7 +122,7 @@ class LargestUsersCommand final : public SurveyingCommand {
     note("Requests to ",
          members_without(members, survey_.replies(),
                          [](const SurveyReply& one) { return one.users.answered; }),
-         " are missing: no answer, or an earlier release.");
+         " are missing: no answer.");
     note("Requests to ", crowded,
          " are missing: a node counts the keys of at most " +
              std::to_string(LargestUsers::kLimitsMax) + " limits.");

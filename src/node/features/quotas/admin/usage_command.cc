@@ -172,11 +172,6 @@ class WindowUsageCommand final : public AdminCommand {
     if (spec == nullptr || !spec->has_windows()) {
       return Refusal::not_found("no limit with a window is named " + request_.limit);
     }
-    for (const auto& [id, peer] : context_.node.members.peers()) {
-      if (peer.live && peer.version < kCustomersVersion) {
-        return too_old();
-      }
-    }
     calendar_ = spec->calendar();
     calendar_id_ = calendar_id(*spec);
     quota_ = spec->burst;
@@ -248,12 +243,6 @@ class WindowUsageCommand final : public AdminCommand {
   }
 
  private:
-  static Refusal too_old() {
-    return Refusal::conflict("use is counted from version " + std::to_string(kCustomersVersion) +
-                             " of the cluster on, and a member runs an older program: see "
-                             "`brigade members`");
-  }
-
   // The leader lists the first key from that hash on, which may be another one.
   void keep_only_key(UsageReply& reply) const {
     reply.more = false;
@@ -292,9 +281,6 @@ class WindowUsageCommand final : public AdminCommand {
   std::optional<Refusal> check(const std::vector<UsageReply>& replies) {
     UsageCursor found{.restore = 0, .window = view_.window.number, .from = {}};
     for (const UsageReply& reply : replies) {
-      if (!reply.counts) {
-        return too_old();
-      }
       if (reply.restoring) {
         return Refusal::conflict(kUnfinishedRestore);
       }

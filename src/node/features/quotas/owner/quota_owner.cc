@@ -93,8 +93,7 @@ bucket::Counter QuotaOwner::counter(const Table& table, const KeyHash& key) cons
     return true;
   }
   KeyRequest named = take;
-  named.call = store_.meta().version >= kCallsVersion ? take.call : CallName();
-  const bool keeps_tries = named.call.number != 0 && store_.meta().version >= kQueuesVersion;
+  const bool keeps_tries = take.call.number != 0;
   named.repeatable = take.repeatable && keeps_tries && bug_ != Bug::kRepeatedCheckBilled;
   named.waits = (take.waits || named.repeatable) && take.reserve && keeps_tries;
   const Ask ask{.table = table, .policy = policy, .take = named, .ticket = ticket};
@@ -350,7 +349,7 @@ bool QuotaOwner::report(const Ask& ask, const bucket::Counter& logged, bucket::C
     key.count_reported(reservations_, take.cost, dated, take.only_counts);
   } else if (!call || call->end != CallEnd::By::kDoubt) {
     key.doubt_reported(reservations_, take.cost, dated);
-    if (!call && is_unserved && store_.meta().version >= kQueuesVersion) {
+    if (!call && is_unserved) {
       // A try that is still on its way must take nothing.
       call = {.id = waited_id(take.key, take.call),
               .number = take.call.number,
@@ -495,14 +494,10 @@ std::optional<Settled> QuotaOwner::settle(const Reservation& open, const Settlem
   if (request.melted) {
     next.bill_advance(made.counted, made.reserved);
   }
-  const bool by_totals =
-      made.call.number != 0 || (request.melted && store_.meta().version >= kCallsVersion);
+  const bool by_totals = made.call.number != 0 || request.melted;
   Settled told = by_totals ? quota_key(table, policy, key, next)
                                  .settle(reservations_, made.id, actual, request.settler)
                            : reservations_.settle(made.id, actual, limit, next);
-  if (request.melted && !by_totals) {
-    next.notice_use(limit);
-  }
   if (next.group == 0 && next.used > before.used && made.reserved == Tokens{}) {
     next.group = CounterTables::group_of(policy.name);
   }
@@ -550,7 +545,7 @@ bool QuotaOwner::is_logged(const KeyEngine& found, const KeyHash& key, Instant n
     case Engine::kStrictCounter:
       return is_logged(*found.table, key, now);
     case Engine::kStrictOldQuota:
-      return old_.windows().is_logged(found.policy->spec, now);
+      return false;
     case Engine::kStrictBucket:
     case Engine::kOwnedBucket:
     case Engine::kOwnedCounter:

@@ -1,6 +1,6 @@
 // Quotas: so many tokens for each calendar window, such as a month (protocol 6.13, 6.15). This
-// class is all that a shard's leader does with them, also with those of older clusters, which are
-// buckets (protocol 6.19). No other header of this folder is included outside it.
+// class is all that a shard's leader does with them. No other header of this folder is included
+// outside it.
 //
 // The problem: customers are billed by this use, so it must be a sum of real costs, and tokens
 // cannot be logged ahead as for a rate. Yet a Raft commit for each request is slow. So each key has
@@ -43,7 +43,6 @@
 #include <vector>
 
 #include "node/features/quotas/owner/counter_log.h"
-#include "node/features/quotas/owner/v9/bucket_quotas.h"
 #include "node/owner/key_decisions.h"
 #include "node/owner/memory_budget.h"
 #include "node/store/token_store.h"
@@ -67,12 +66,11 @@ class QuotaOwner {
     std::size_t table_cost = 0;
   };
 
-  // `reservations` and `old` are the owner's, and must outlive this.
-  QuotaOwner(const TokenStore& store, Reservations& reservations, BucketQuotas& old, Bug bug,
+  // `reservations` are the owner's, and must outlive this.
+  QuotaOwner(const TokenStore& store, Reservations& reservations, Bug bug,
              std::shared_ptr<MemoryBudget> memory)
       : store_(store),
         reservations_(reservations),
-        old_(old),
         bug_(bug),
         memory_(std::move(memory)),
         log_(store.counters(), bug) {}
@@ -107,7 +105,7 @@ class QuotaOwner {
   // Whether a strict request may go to the log: that has the key's present window, and everything
   // that this leader has counted for the limit.
   [[nodiscard]] bool is_logged(const Table& table, const KeyHash& key, Instant now);
-  // The same for a strict limit of any engine.
+  // The same for a strict limit of any engine. A quota waits until it has counters.
   [[nodiscard]] bool is_logged(const KeyEngine& found, const KeyHash& key, Instant now);
   // Until the window of a key with a calendar of its own ends. Zero for other keys.
   [[nodiscard]] base::Duration window_left(const LedgerId& key, Instant now) const;
@@ -118,11 +116,6 @@ class QuotaOwner {
   // Until the key can have so many tokens. Duration::max(): never.
   [[nodiscard]] base::Duration wait_for(const Table& table, const bucket::LimitSpec& policy,
                                         const KeyHash& key, Tokens tokens, Instant now) const;
-  // The same for a quota that is still a bucket, and lacks so many.
-  [[nodiscard]] base::Duration wait_for(const bucket::LimitSpec& policy, Tokens lacking,
-                                        Instant now) const {
-    return old_.windows().wait_for(policy, lacking, now);
-  }
   // Until a new key may find room.
   [[nodiscard]] base::Duration wait_for_room(const Table& table, const bucket::LimitSpec& policy,
                                              Instant now) const;
@@ -135,14 +128,10 @@ class QuotaOwner {
   [[nodiscard]] bool lacks_counters(const bucket::LimitSpec& spec) const;
   // Whether the change must wait for the window of a limit that it changes.
   [[nodiscard]] bool awaits_window(const Configure& change, Instant now);
-  // Whether a quota that is still a bucket has a window to log, which goes before any change.
-  [[nodiscard]] bool has_windows_due() const { return old_.windows().has_due(); }
   // Lists the limits that get counters with the change.
   void begin_change(Configure& change, Instant now);
   // The change is applied.
-  void follow(const Configure& change, Instant now);
-  // It is applied, or in no log.
-  void end_change() { old_.windows().end_change(); }
+  void follow(const Configure& change);
   // The log has added the credit. Corrects the outcome if the key has drawn some unlogged.
   void follow(const TopUp& top_up, Outcome& outcome);
   // Before a handover: closes all allowances. With `last`, it then counts nothing for a while.
@@ -157,7 +146,6 @@ class QuotaOwner {
 
   // Call in every turn.
   void follow_clock(const WallClock& clock, ShardTime stamp, Instant now) {
-    old_.windows().follow(clock, now);
     log_.windows().follow(clock, store_.meta().version >= kKeptSkipsVersion, stamp, now);
   }
   // Keeps the reply if its spend is not logged yet, until take_released() has it.
@@ -186,11 +174,10 @@ class QuotaOwner {
 
   // One page of a listing. Nullopt: the limit is changing, and the node has to ask again.
   [[nodiscard]] std::optional<UsageReply> read_usage(const UsageRequest& request, Instant now);
-  // These add the use of the keys from there on: of quotas that are still buckets, and of counters.
-  void save_tallies(const BackupPosition& from, Page page, Instant now) const;
+  // Adds the use of the keys from there on.
   void save_counters(const BackupPosition& from, Page page) const;
   // Whether the page may be sent: each of its quotas is converted, and has its window in the log.
-  [[nodiscard]] bool is_complete(const BackupPage& page, Instant now);
+  [[nodiscard]] bool is_complete(const BackupReply& reply, Instant now);
 
   // ---- state ----
 
@@ -203,9 +190,6 @@ class QuotaOwner {
   }
   // 0: it is not known yet.
   [[nodiscard]] std::int64_t wall_ms(Instant now) const { return log_.windows().wall_ms(now); }
-  // `unlogged_buckets`: the keys of slow limits with unlogged spends, which may get tallies.
-  void add_memory_use(std::size_t unlogged_buckets, MemoryUse& use) const;
-  // For this folder, and for the simulator's checkers.
   [[nodiscard]] const CounterLog& log() const { return log_; }
 
  private:
@@ -270,7 +254,6 @@ class QuotaOwner {
 
   const TokenStore& store_;
   Reservations& reservations_;
-  BucketQuotas& old_;
   Bug bug_;
   std::shared_ptr<MemoryBudget> memory_;
   CounterLog log_;

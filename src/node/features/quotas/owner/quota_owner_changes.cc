@@ -19,8 +19,7 @@ constexpr base::Duration kCountersPauseFor = base::milliseconds(100);
 
 bool QuotaOwner::lacks_counters(const bucket::LimitSpec& spec) const {
   // What a limit that was spread has spent is known only when its shares are back.
-  return spec.has_windows() && store_.meta().version >= kCountersVersion &&
-         store_.counters().counting(spec.name) == nullptr &&
+  return spec.has_windows() && store_.counters().counting(spec.name) == nullptr &&
          store_.ledger({.limit = spec.name, .key = {}}) == nullptr;
 }
 
@@ -35,9 +34,7 @@ bool QuotaOwner::awaits_window(const Configure& change, Instant now) {
 }
 
 void QuotaOwner::begin_change(Configure& change, Instant now) {
-  old_.windows().begin_change(now);
-  const bool has_time = store_.meta().version >= kCountersVersion && bug_ != Bug::kChangeTimeLost;
-  change.wall_ms = has_time ? log_.windows().wall_ms(now) : 0;
+  change.wall_ms = bug_ != Bug::kChangeTimeLost ? log_.windows().wall_ms(now) : 0;
   for (const KeyChange& one : change.keys) {
     if (one.act == KeyChange::Act::kForget && log_.find(one.id.limit) != nullptr) {
       if (UnloggedCounters::Key* const known = log_.of(one.id.limit).find(one.id.key)) {
@@ -121,10 +118,7 @@ void QuotaOwner::follow_old_debts(const std::string& limit) {
   });
 }
 
-void QuotaOwner::follow(const Configure& change, Instant now) {
-  if (std::ranges::any_of(change.limits, &bucket::LimitSpec::has_windows)) {
-    old_.windows().scan_now(now);
-  }
+void QuotaOwner::follow(const Configure& change) {
   ++changes_;
   log_.windows().changed();
   if (store_.meta().restore.unfinished()) {

@@ -21,8 +21,8 @@ void end_page_at(BackupReply& reply, const std::string& limit, const KeyHash& ke
 }  // namespace
 
 bool QuotaOwner::awaits_counters(const bucket::LimitSpec& spec) const {
-  return spec.has_windows() && store_.meta().version >= kCountersVersion &&
-         store_.counters().counting(spec.name) == nullptr && !store_.meta().restore.unfinished();
+  return spec.has_windows() && store_.counters().counting(spec.name) == nullptr &&
+         !store_.meta().restore.unfinished();
 }
 
 std::optional<UsageReply> QuotaOwner::read_usage(const UsageRequest& request, Instant now) {
@@ -40,15 +40,11 @@ std::optional<UsageReply> QuotaOwner::read_usage(const UsageRequest& request, In
   }
   UsageReply reply{.shard = store_.shard(),
                    .ticket = request.ticket,
-                   .counts = store_.meta().version >= kCustomersVersion,
                    .restoring = store_.meta().restore.unfinished(),
                    .restore = store_.meta().restore.number};
-  const UsageTables::Table* usage = store_.buckets().usage().find(request.limit);
   const std::size_t room = std::clamp<std::size_t>(request.most, 1, kUsageLooksMax);
   if (counted != nullptr && !reply.restoring) {
     list(*counted, request, room, reply);
-  } else if (usage != nullptr && !reply.restoring) {
-    old_.list(*usage, request, room, now, reply);
   }
   return reply;
 }
@@ -80,31 +76,6 @@ void QuotaOwner::list(const Table& table, const UsageRequest& request, std::size
   }
 }
 
-void QuotaOwner::save_tallies(const BackupPosition& from, Page page, Instant now) const {
-  const UsageTables& all = store_.buckets().usage();
-  auto& [reply, room, table_cost] = page;
-  for (const auto* usage = all.first_from(from.limit); usage != nullptr && !reply.more;
-       usage = all.first_from(usage->head.limit + '\0')) {
-    const UsageTableRecord& head = usage->head;
-    std::vector<UsageRow> rows;
-    const KeyHash first = head.limit == from.limit ? from.key : KeyHash{};
-    if (room == 0) {
-      end_page_at(reply, head.limit, first);
-    } else if (const auto next = old_.save(*usage, first, room, now, rows)) {
-      end_page_at(reply, head.limit, *next);
-    }
-    if (rows.empty()) {
-      continue;
-    }
-    room -= std::min(room, table_cost);
-    SavedUsage& saved = reply.page.usage.emplace_back(
-        SavedUsage{.limit = head.limit, .present = head.present, .previous = head.previous});
-    for (UsageRow& row : rows) {
-      saved.keys.push_back(std::move(row.use));
-    }
-  }
-}
-
 void QuotaOwner::save_counters(const BackupPosition& from, Page page) const {
   const CounterTables::Tables& all = store_.counters().all();
   auto& [reply, room, table_cost] = page;
@@ -123,24 +94,19 @@ void QuotaOwner::save_counters(const BackupPosition& from, Page page) const {
   }
 }
 
-bool QuotaOwner::is_complete(const BackupPage& page, Instant now) {
+bool QuotaOwner::is_complete(const BackupReply& reply, Instant now) {
   const auto is_unconverted = [&](const bucket::LimitSpec& spec) { return awaits_counters(spec); };
   const auto lacks_window = [&](const SavedCounters& saved) {
     return bug_ != Bug::kBackupBeforeWindow &&
            log_.windows().awaits_any(*store_.counters().find(saved.table.limit), now);
   };
-  return std::ranges::none_of(page.limits, is_unconverted) &&
-         std::ranges::none_of(page.counters, lacks_window);
-}
-
-void QuotaOwner::add_memory_use(std::size_t unlogged_buckets, MemoryUse& use) const {
-  const std::size_t of_tallies =
-      store_.buckets().usage().empty()
-          ? 0
-          : unlogged_buckets * MemoryUse::kTallyBytes + old_.notes().waiting_bytes();
-  // An unlogged counter takes about twice what it will take in the store.
-  use.bytes += of_tallies + log_.keys() * 3 * MemoryUse::kCounterBytes;
-  use.quota_bytes += of_tallies;
+  // Tallies are not saved, so all quotas of the shard must have counters before those are read.
+  const bool has_tallies = reply.next.part == BackupPosition::Part::kUsage &&
+                           std::ranges::any_of(store_.limits(), [&](const auto& one) {
+                             return awaits_counters(one.second.spec);
+                           });
+  return !has_tallies && std::ranges::none_of(reply.page.limits, is_unconverted) &&
+         std::ranges::none_of(reply.page.counters, lacks_window);
 }
 
 }  // namespace brigade::node

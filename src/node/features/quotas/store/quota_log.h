@@ -133,18 +133,9 @@ void visit_quota_tables(const LoggedBuckets& buckets, const CounterTables& count
 bool visit_quota_keys(const LoggedBuckets& buckets, const CounterTables& counters,
                       RecordPosition& from, std::size_t most, const RecordVisit& visit);
 
-// What a table of a quota has, in either form. Other limits have nothing.
-struct QuotaKeys {
-  std::size_t count = 0;
-  bool has_key = false;
-  bool adds_tally = false;   // for that key, when it spends
-  bool keeps_texts = false;  // with its tallies
-};
-[[nodiscard]] QuotaKeys quota_keys(const LoggedBuckets& buckets, const CounterTables& counters,
-                                   std::string_view table, const KeyHash& key);
 // Whether the log needs the key's text with its next take. `may_erase`: a refund may come first.
-[[nodiscard]] bool lacks_key_text(const LoggedBuckets& buckets, const CounterTables& counters,
-                                  const LedgerId& key, bool may_erase);
+[[nodiscard]] bool lacks_key_text(const CounterTables& counters, const LedgerId& key,
+                                  bool may_erase);
 struct TallySizes {
   std::size_t keys = 0;
   std::size_t text_bytes = 0;

@@ -89,7 +89,6 @@ void visit_quota_tables(const LoggedBuckets& buckets, const CounterTables& count
 bool visit_quota_keys(const LoggedBuckets& buckets, const CounterTables& counters,
                       RecordPosition& from, std::size_t most, const RecordVisit& visit) {
   using Part = RecordPosition::Part;
-  // Without such keys no walk stops in these parts, so an older program never sees them.
   if (from.part == Part::kUsage) {
     if (buckets.usage().keys() > 0 &&
         buckets.usage().visit_keys(buckets, from.bucket, most, visit)) {
@@ -108,29 +107,10 @@ bool visit_quota_keys(const LoggedBuckets& buckets, const CounterTables& counter
 
 // ---- keys ----
 
-QuotaKeys quota_keys(const LoggedBuckets& buckets, const CounterTables& counters,
-                     std::string_view table, const KeyHash& key) {
-  QuotaKeys found;
-  if (const UsageTables::Table* const usage = buckets.usage().find(table)) {
-    const bool has_tally = usage->keys.contains(key);
-    found = {.count = usage->keys.size(),
-             .has_key = has_tally,
-             .adds_tally = !has_tally,
-             .keeps_texts = usage->head.keeps_keys};
-  }
-  if (const CounterTables::Table* const counted = counters.counting(TableId(table).limit())) {
-    found.count = std::max(found.count, counted->keys.size());
-    found.has_key = found.has_key || counted->keys.contains(key);
-  }
-  return found;
-}
-
-bool lacks_key_text(const LoggedBuckets& buckets, const CounterTables& counters,
-                    const LedgerId& key, bool may_erase) {
+bool lacks_key_text(const CounterTables& counters, const LedgerId& key, bool may_erase) {
   const CounterTables::Table* const counted = counters.counting(key.limit);
-  return counted != nullptr
-             ? (may_erase && counted->head.keeps_keys) || counted->lacks_text(key.key)
-             : buckets.usage().lacks_text(key.limit, key.key);
+  return counted != nullptr &&
+         ((may_erase && counted->head.keeps_keys) || counted->lacks_text(key.key));
 }
 
 TallySizes tally_sizes(const LoggedBuckets& buckets) {

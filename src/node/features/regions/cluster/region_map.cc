@@ -37,12 +37,10 @@ const RegionMap::Table& RegionMap::table() const {
     return one.second.live && one.second.home.region != self.home.region;
   };
   table_ = {.is_current = true,
-            .active = (members_.spans_regions() || std::ranges::any_of(members_.peers(), is_far)) &&
-                      self.version >= kRegionsVersion};
+            .active = members_.spans_regions() || std::ranges::any_of(members_.peers(), is_far)};
   std::vector<NodeId> near{self.id};
   for (const auto& [id, peer] : members_.peers()) {
     const NodeDigest* const digest = members_.digest(id);
-    table_.active = table_.active && (!peer.live || peer.version >= kRegionsVersion);
     if (peer.state == "alive" && peer.home.region == self.home.region &&
         (digest == nullptr || !digest->draining) && !silent_since_.contains(id)) {
       near.push_back(id);

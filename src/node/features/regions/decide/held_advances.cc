@@ -183,9 +183,6 @@ bool HeldAdvances::on(NodeId from, const DecisionReply& reply, Instant now) {
     return true;
   }
   const AdvanceGrant& grant = reply.advance;
-  if (reply.verdict == Verdict::kAdmitted && grant.amount == Tokens{}) {
-    cancel_request(key, now);  // a leader of version 9 has taken it for a client's reservation
-  }
   awaited_.erase(std::exchange(key.request.ticket, 0));
   key.offered = {};
   if (grant.amount == Tokens{}) {

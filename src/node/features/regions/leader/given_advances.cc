@@ -135,8 +135,7 @@ bool GivenAdvances::may_give(const OwnerRequest& request, const bucket::LimitSpe
     return one.second.recalled != base::kNever &&
            now.slow < one.second.recalled + kChangeAwaitsRecall;
   });
-  return context_.store.meta().version >= kRegionsVersion &&
-         (asked.implicit ? !policy.ban.enabled() : policy.regional) && !policy.exempt &&
+  return (asked.implicit ? !policy.ban.enabled() : policy.regional) && !policy.exempt &&
          !policy.blocked() && asked.advance->unit > Tokens{} && given_.size() < kMost &&
          !is_recalled && !stopped_.contains(asked.ledger) && !request.screening.is_banned() &&
          !called_off_.contains(asked.id) && owned_.reservations().find(asked.id) == nullptr;

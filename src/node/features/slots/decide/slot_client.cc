@@ -46,11 +46,11 @@ KeyHash name_of_slot(const KeyHash& key, std::uint64_t user, std::string_view na
 }  // namespace
 
 SlotClient::SlotClient(const NodeContext& node, LocalLimits& limits,
-                       ReservationClient& reservations, Facts facts)
+                       ReservationClient& reservations, std::function<bool()> is_last_process)
     : node_(node),
       limits_(limits),
       reservations_(reservations),
-      facts_(std::move(facts)),
+      is_last_process_(std::move(is_last_process)),
       held_(node.config, node.started) {}
 
 // ---- acquires ----
@@ -197,10 +197,8 @@ std::optional<SettleReply> SlotClient::settle(const SettleRequest& request, Tick
 
 bool SlotClient::is_orphan(const ReservationId& id) const {
   const auto holder = node_.members.peers().find(NodeId(id.node));
-  const bool is_gone = holder == node_.members.peers().end()
-                           ? id.node != node_.config.id.value()
-                           : holder->second.guest && !holder->second.live;
-  return is_gone && facts_.has_version(kLastHoldersVersion);
+  return holder == node_.members.peers().end() ? id.node != node_.config.id.value()
+                                               : holder->second.guest && !holder->second.live;
 }
 
 void SlotClient::begin(Settlement settlement, Instant now) {
@@ -217,7 +215,7 @@ void SlotClient::trim_marks(Instant now) {
   for (const ShardId shard : std::exchange(marked_, {})) {
     if (counts_.of(shard) + reservations_.settling(shard) > 0) {
       marked_.insert(shard);
-    } else if (!limits_.is_leaderless(shard) && facts_.has_version(kLastHoldersVersion)) {
+    } else if (!limits_.is_leaderless(shard)) {
       begin({.act = Act::kTrimMarks, .request = {.shard = shard}}, now);
     }
   }
@@ -334,7 +332,7 @@ void SlotClient::run(Instant now) {
       settlements_.erase(*ticket);
     }
   }
-  if (limits_.draining() && facts_.is_last_process()) {
+  if (limits_.draining() && is_last_process_()) {
     trim_marks(now);
   }
 }

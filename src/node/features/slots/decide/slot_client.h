@@ -20,13 +20,9 @@ namespace brigade::node {
 
 class SlotClient {
  public:
-  struct Facts {
-    std::function<bool(ClusterVersion)> has_version;
-    std::function<bool()> is_last_process;  // no later one continues its list (protocol S10)
-  };
-  // All must outlive this.
+  // All must outlive this. `is_last_process`: no later one continues its list (protocol S10).
   SlotClient(const NodeContext& node, LocalLimits& limits, ReservationClient& reservations,
-             Facts facts);
+             std::function<bool()> is_last_process);
 
   // ---- acquires ----
 
@@ -83,7 +79,7 @@ class SlotClient {
   NodeContext node_;
   LocalLimits& limits_;
   ReservationClient& reservations_;
-  Facts facts_;
+  std::function<bool()> is_last_process_;
   HeldSlots held_;
   std::set<ShardId> marked_;  // those that may have marks above its open slots
   SlotPressure pressure_;

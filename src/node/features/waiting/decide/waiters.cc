@@ -118,22 +118,16 @@ bool would_pass_its_group(const OpenRequest& open, const auto& by_arrival) {
   return false;
 }
 
+// Whether the limit's turns come from its shard's leader. A node that cannot borrow has nothing to
+// gain from the turns of other nodes.
+bool is_queued(const ServedLimit& served) {
+  return served.has_owner || served.shared->may_borrow();
+}
+
 }  // namespace
 
 Waiters::Waiters(const NodeContext& node, Parts parts)
     : node_(node), parts_(std::move(parts)), queues_(node), held_(node, parts_.limits, queues_) {}
-
-bool Waiters::has_version(ClusterVersion version) {
-  if (version_ < version && parts_.has_version(version)) {
-    version_ = version;
-  }
-  return version_ >= version;
-}
-
-// A node that cannot borrow has nothing to gain from the turns of other nodes.
-bool Waiters::is_queued(const ServedLimit& served) {
-  return has_queues() && (served.has_owner || served.shared->may_borrow());
-}
 
 QueueArrival Waiters::next_arrival(Instant now, Duration waited) {
   std::int64_t micros = parts_.clock.micros(now);
@@ -176,26 +170,25 @@ Flow Waiters::enter(OpenRequest& open, Instant now) {
   const bool is_several = open.form == OpenRequest::Form::kSeveral;
   const AcquireRequest& first = open.parts.front().request;
   const QueueArrival arrival = next_arrival(now, waited);
-  open.waiter = {.arrival = arrival,
-                 .shared_arrival = arrival,
-                 .awaits_own_limits = is_several && has_queues() &&
-                                      node_.config.rules.bug != Bug::kBacklogAhead &&
-                                      mark_shared_parts(open, parts_.limits),
-                 .begun = now.slow,
-                 .awaits_own_from = now.slow,
-                 .has_moved = waited > Duration::zero() && !node_.members.peers().empty(),
-                 .was_held = first.holding.was_held,
-                 .reserves_single_limit =
-                     !is_several && has_queues() &&
-                     needs_reservation(parts_.limits.find(first.limit)->config.spec, first)};
+  open.waiter = {
+      .arrival = arrival,
+      .shared_arrival = arrival,
+      .awaits_own_limits = is_several && node_.config.rules.bug != Bug::kBacklogAhead &&
+                           mark_shared_parts(open, parts_.limits),
+      .begun = now.slow,
+      .awaits_own_from = now.slow,
+      .has_moved = waited > Duration::zero() && !node_.members.peers().empty(),
+      .was_held = first.holding.was_held,
+      .reserves_single_limit =
+          !is_several && needs_reservation(parts_.limits.find(first.limit)->config.spec, first)};
   const std::uint64_t group = is_several ? group_of(open) : 0;
   for (RequestPart& part : open.parts) {
     part.queue.until = now.slow + part.request.wait;
     part.queue.queueing = {.group = group, .is_retry = waited > Duration::zero()};
     part.request.queueing = &part.queue.queueing;
   }
-  if (Waiter& waiter = *open.waiter; waiter.has_moved && waiter.awaits_own_limits &&
-                                     has_version(kMovingPlacesVersion) && !take_dates(open, now)) {
+  if (Waiter& waiter = *open.waiter;
+      waiter.has_moved && waiter.awaits_own_limits && !take_dates(open, now)) {
     waiter.awaits_dates = true;
     waiter.tries_at = now.slow + std::min(waited, kDatesTake);
     plan(open);
@@ -222,7 +215,7 @@ void Waiters::prepare_try(OpenRequest& open, Instant now) {
   const Duration fresh_for = kTakesStayFresh + 4 * parts_.limits.peers().farthest();
   for (RequestPart& part : open.parts) {
     Queueing& queueing = part.queue.queueing;
-    queueing.arrival = has_queues() ? waiter.arrival_of(part.queue) : QueueArrival();
+    queueing.arrival = waiter.arrival_of(part.queue);
     queueing.is_retry = queueing.is_retry || waiter.tries > 1;
     queueing.tries = static_cast<std::uint16_t>(queueing.tries + (waiter.tries > 1));
     queueing.has_turn = !waiter.places.empty() && open.place_of(part).has_turn;
@@ -372,7 +365,7 @@ void Waiters::locate(OpenRequest& open, Instant now) {
       told.priority = part.request.priority;
       told.group = part.queue.queueing.group;
       place.shard = served->keys.home(told.id.key, node_.config.shards);
-      place.may_exist = served->has_owner && part.queue.until > waiter.tried_at && has_queues();
+      place.may_exist = served->has_owner && part.queue.until > waiter.tried_at;
     }
     const auto is_same = [&](const WaiterPlace& one) { return one.ledger() == place.ledger(); };
     part.queue.place =
@@ -391,8 +384,7 @@ void Waiters::locate(OpenRequest& open, Instant now) {
     }
     QueuePlace& told = places[part.queue.place].told;
     add_cost(told.cost, part.request.cost);
-    if (part.quote && part.quote->is_capped && served != nullptr && is_queued(*served) &&
-        has_version(kPacedTurnsVersion)) {
+    if (part.quote && part.quote->is_capped && served != nullptr && is_queued(*served)) {
       add_cost(told.paced, part.cost);
     }
   }
@@ -410,7 +402,7 @@ bool Waiters::goes_on(OpenRequest& open, Decision& decision, Instant now) {
   }
   for (RequestPart& part : open.parts) {
     // Unless its tries are numbered, the owner takes a call that comes again for a late copy.
-    if (open.of_part(decision, part).called_off && !(has_queues() && part.request.id.empty())) {
+    if (open.of_part(decision, part).called_off && !part.request.id.empty()) {
       part.request.call = {};
     }
   }
@@ -543,11 +535,9 @@ void Waiters::wait_for(OpenRequest& open, const RequestPart& lacking, const Deci
     return;
   }
   // It retries on a timer: there is no queue, or its tries have failed at their turns.
-  const bool knows_time = !is_spread && !has_queues() && refusal.reason != Reason::kNoSlot;
   awaited.has_turn = true;
-  waiter.tries_at = std::min(awaited.until, now.slow + (knows_time             ? refusal.retry_after
-                                                        : is_spread && !missed ? Duration::zero()
-                                                                               : pause));
+  waiter.tries_at =
+      std::min(awaited.until, now.slow + (is_spread && !missed ? Duration::zero() : pause));
 }
 
 // Keeping a turn holds up others. So it is kept only while the other limit takes less time than
@@ -631,7 +621,7 @@ void Waiters::end(OpenRequest& open, Decision& decision, Instant now) {
       !open.is_sent_away) {
     parts_.limits.count_refusal(part.request, now);
   }
-  if (decision.verdict == Verdict::kDraining && has_version(kMovingPlacesVersion)) {
+  if (decision.verdict == Verdict::kDraining) {
     tell_move(open, now);
   }
   remove(open, now);

@@ -31,7 +31,6 @@ class Waiters {
     LocalLimits& limits;
     const OpenRequests& requests;
     const AgreedClock& clock;
-    std::function<bool(ClusterVersion)> has_version;  // of the cluster
   };
 
   Waiters(const NodeContext& node, Parts parts);
@@ -64,10 +63,6 @@ class Waiters {
  private:
   [[nodiscard]] QueueArrival next_arrival(Instant now, Duration waited = {});
   [[nodiscard]] QueueArrival unused_arrival(std::int64_t micros) const;
-  [[nodiscard]] bool has_version(ClusterVersion version);
-  [[nodiscard]] bool has_queues() { return has_version(kQueuesVersion); }
-  // Whether the limit's turns come from its shard's leader.
-  [[nodiscard]] bool is_queued(const ServedLimit& served);
   void prepare_try(OpenRequest& open, Instant now);
   OpenRequest* prepare_retry(OpenRequest& open, Instant now);
   void date_anew(OpenRequest& open, Instant now);
@@ -98,7 +93,6 @@ class Waiters {
   std::map<QueueArrival, OpenRequest*> by_arrival_;
   base::Schedule<Ticket> due_;
   std::int64_t last_arrival_ = 0;
-  ClusterVersion version_ = 0;  // the cluster has at least this one
   bool draining_ = false;
   bool has_told_dates_ = false;  // in this drain
 };

@@ -45,11 +45,6 @@ Tokens spread_turns_cost(const bucket::LimitSpec& spec, Duration farthest) {
   return spec.rate.over(2 * (kSpreadTurn + 2 * farthest));
 }
 
-// Whether a Handover also counts the places of requests that wait for another limit.
-bool counts_all_places(const TokenStore& store) {
-  return store.meta().version >= kMovingPlacesVersion;
-}
-
 void tell_end_of_block(DecisionReply& reply, Duration left) {
   if (left > Duration::zero() && reply.verdict == Verdict::kRefused &&
       reply.retry_after == Duration::max()) {
@@ -114,14 +109,9 @@ void QueueServer::stop(NodeId successor) {
 }
 
 void QueueServer::hand_over(Handover& handover) const {
-  if (context_.store.meta().version < kQueuesVersion) {
-    return;
-  }
   std::map<KeyHash, HandedQueue> in_order;
   for (const auto& [key, queue] : queues_) {
-    const std::size_t places = counts_all_places(context_.store)
-                                   ? queue.line.entries().size()
-                                   : queue.line.waiting() + queue.line.turns().size();
+    const std::size_t places = queue.line.entries().size();
     // No place stands for the movers, so the next leader awaits them for as long as it may.
     const std::size_t movers = queue.movers.until() > TimePoint{} ? 1 : 0;
     if (const std::size_t count = places + movers + queue.missing; count > 0) {
@@ -170,7 +160,7 @@ bool QueueServer::is_repeat(const DecisionRequest& request) const {
 }
 
 bool QueueServer::is_full(const Queue& queue, const bucket::LimitSpec& policy) const {
-  // An older node does not say that a request for tokens has waited at another node before.
+  // A node of 0.4.0 does not say that a request for tokens has waited at another node before.
   const bool counts =
       policy.has_slots() || (context_.store.meta().version >= kSafeDefaultsVersion &&
                              context_.rules.bug != Bug::kRoomAtEachNode);
@@ -465,8 +455,7 @@ void QueueServer::take_place(const QueuePlace& place, Duration farthest, Instant
   if (!is_new && known->state == TurnState::kHasTurn) {
     queue.pace.give_back(known->paced.as_double());
   }
-  if (is_new && place.is_accepted && (waits || counts_all_places(context_.store)) &&
-      queue.missing > 0) {
+  if (is_new && place.is_accepted && queue.missing > 0) {
     completed_ = --queue.missing == 0 || completed_;
   } else if (is_new && !place.is_accepted && policy != nullptr) {
     if (waits && is_full(queue, policy->spec)) {

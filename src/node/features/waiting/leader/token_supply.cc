@@ -18,7 +18,7 @@ constexpr std::int64_t kWindowsCounted = 100;
 
 Duration TokenSupply::block_left(std::string_view limit, const KeyHash& hash, Instant now) const {
   const KeyRecord* const key = context_.store.key_limits().record(hash);
-  if (key == nullptr || !clock_.known() || context_.store.meta().version < kQueuesVersion) {
+  if (key == nullptr || !clock_.known()) {
     return {};
   }
   bool stays =

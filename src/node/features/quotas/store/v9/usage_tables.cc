@@ -38,28 +38,6 @@ UsageTables::Table* UsageTables::counting(std::string_view name) {
   return const_cast<Table*>(find(name));
 }
 
-const UsageTables::Table* UsageTables::first_from(std::string_view name) const {
-  const auto found = std::find_if(tables_.map().lower_bound(name), tables_.end(),
-                                  [](const auto& one) { return !one.second.head.ended; });
-  return found == tables_.end() ? nullptr : &found->second;
-}
-
-bool UsageTables::lacks_text(std::string_view name, const KeyHash& key) const {
-  const Table* usage = find(name);
-  if (usage == nullptr || !usage->head.keeps_keys) {
-    return false;
-  }
-  // A key without use may be dropped, with its text, before its next spend is logged.
-  const Entry* entry = usage->keys.find(key);
-  return entry == nullptr || entry->text.empty() || entry->tally().in(usage->head.period).is_zero();
-}
-
-bool UsageTables::takes_text(std::string_view name, const KeyHash& key) const {
-  const Table* usage = find(name);
-  const Entry* entry = usage != nullptr && usage->head.keeps_keys ? usage->keys.find(key) : nullptr;
-  return entry != nullptr && !entry->tally().in(usage->head.period).is_zero();
-}
-
 Tally UsageTables::adopted(const Table& usage, std::string_view table, const KeyHash& key,
                            const LoggedBuckets& buckets) {
   Tally tally{.period = usage.head.period};

@@ -122,12 +122,6 @@ class UsageTables {
 
   // By the name of the limit, or of any of its tables of buckets. Null: its use is not counted.
   [[nodiscard]] const Table* find(std::string_view name) const;
-  // The first limit from there on whose use is counted; null: there is none.
-  [[nodiscard]] const Table* first_from(std::string_view name) const;
-  // Whether the key's text must go to the log with its next spend.
-  [[nodiscard]] bool lacks_text(std::string_view name, const KeyHash& key) const;
-  // Whether the table keeps texts, and the key has a tally that name() can add one to.
-  [[nodiscard]] bool takes_text(std::string_view name, const KeyHash& key) const;
   // What a key without a tally has used by the evidence of its bucket; zero unless adopting.
   [[nodiscard]] static Tally adopted(const Table& usage, std::string_view table, const KeyHash& key,
                                      const LoggedBuckets& buckets);
