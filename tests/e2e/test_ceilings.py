@@ -390,13 +390,3 @@ def test_a_restarted_node_finds_its_ceiling_again() -> None:
         node.await_ready()
         assert node.cli("limit", "get", "api") == declared
         follows(node, "memory", "memory at 95%")
-
-
-def test_an_older_cluster_refuses_what_it_cannot_store(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("BRIGADE_TEST_VERSION", "11")
-    with cluster(1, limits="limits: [{name: api, rate: 1000/s, burst: 1000}]") as (node,):
-        override = ("override", "set", "api", "--node", "n1", "--reason", "a test")
-        for words in (("limit", "apply", "-"), (*override, "--no-borrow")):
-            code, _, warned = node.run(*words, stdin=LIMITS)
-            assert code == 1 and "needs version 12 of the cluster" in warned, warned
-        node.cli(*override, "--no-lend")

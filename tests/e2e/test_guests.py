@@ -200,30 +200,22 @@ def test_a_guest_waits_until_its_namesake_has_gone(tmp_path: Path) -> None:
         call(second, "second")
 
 
-def test_a_guest_waits_for_a_cluster_of_its_own_version(monkeypatch: pytest.MonkeyPatch) -> None:
-    def restart(version: int) -> None:
+def test_the_version_rises_without_an_older_guest(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("BRIGADE_TEST_VERSION", "14")
+    with cluster(1, "--shards", "1") as (host,), started(beside([host], "guest", "--guest")) as guest:
+        guest.await_ready()
+        guest.process.send_signal(signal.SIGSTOP)
         host.end()
-        monkeypatch.setenv("BRIGADE_TEST_VERSION", str(version))
-        host.start()
+        with monkeypatch.context() as upgraded:
+            upgraded.delenv("BRIGADE_TEST_VERSION")
+            host.start()
         host.await_ready()
-        monkeypatch.setenv("BRIGADE_TEST_VERSION", "13")
-
-    monkeypatch.setenv("BRIGADE_TEST_VERSION", "12")
-    with cluster(1, "--shards", "1") as (host,):
-        monkeypatch.setenv("BRIGADE_TEST_VERSION", "13")
-        with started(beside([host], "guest", "--guest")) as guest:
-            until(lambda: "a guest needs version 13 of the cluster, and n1 is at 12" in log_of(guest), "it says why")
-            assert states(host, "guest") == []
-            restart(13)
-            guest.await_ready()
-            guest.process.send_signal(signal.SIGSTOP)
-            restart(14)
-            until(lambda: "version 14" in host.cli("status"), "the version rises without the guest")
-            guest.process.send_signal(signal.SIGCONT)
-            assert guest.process.wait(ENDS_WITHIN) == 3
-            guest.start()
-            until(lambda: "waiting to join" in log_of(guest) and "is too old" in log_of(guest), "the next process waits")
-            assert not guest.ready()
+        until(lambda: host.get("/v1/status")["cluster"]["version"] > 14, "the version rises without the guest")
+        guest.process.send_signal(signal.SIGCONT)
+        assert guest.process.wait(ENDS_WITHIN) == 3
+        guest.start()
+        until(lambda: "waiting to join" in log_of(guest) and "is too old" in log_of(guest), "the next process waits")
+        assert not guest.ready()
 
 
 def test_a_guest_joins_by_another_name_of_its_seed(tmp_path: Path) -> None:

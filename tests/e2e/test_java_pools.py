@@ -186,7 +186,7 @@ def test_without_a_server(guards: list[str], node: Node, database: int, case: st
 
 
 def test_a_gate_pauses_its_reports_after_an_error(guards: list[str], node: Node, database: int) -> None:
-    """A node of 0.3.0 answers each with an error, as this one does for a limit that it does not know."""
+    """The node answers each with an error, since it does not know the limit."""
     with contextlib.closing(Relays([node.redis])) as relays:
         begun = time.monotonic()
         assert printed(*guards, "errors", relays.addresses[0], database) == ["ok"]

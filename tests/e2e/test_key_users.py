@@ -10,6 +10,7 @@ import pytest
 import yaml
 from lib.held_service import would_admit
 from lib.nodes import BRIGADE, Node, cluster, until
+from lib.old_backup import OLD_BACKUP
 from redis import Redis
 
 LIMITS = """limits:
@@ -45,16 +46,17 @@ def test_a_user_with_keys_learns_nothing_of_the_others(tmp_path: pathlib.Path) -
         assert seen["hash"] not in [key["hash"] for key in call("/v1/usage/quota")["keys"]]
 
 
-@pytest.mark.parametrize("is_old", [False, True])
-def test_the_reservations_of_a_user_with_keys_have_no_plain_hash_and_settle(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, is_old: bool) -> None:
-    """Beside older programs, which could not settle a veiled id, they stay plain."""
-    if is_old:
-        monkeypatch.setenv("BRIGADE_TEST_VERSION", "11")
+@pytest.mark.parametrize("has_one_owner", [True, False])
+def test_the_reservations_of_a_user_with_keys_have_no_plain_hash_and_settle(tmp_path: pathlib.Path, has_one_owner: bool) -> None:
     users = tmp_path / "users.yaml"
     users.write_text("anonymous: [operate]\nusers:\n")
     token = subprocess.run([BRIGADE, "user", "new", "eu", users, "--may", "decide"], capture_output=True, text=True, check=True).stdout.strip()
     limits = "limits: [{name: strict, per: key, window: year, burst: 1000, mode: strict}, {name: quota, per: key, window: year, burst: 1000}]"
-    with cluster(3, "--users", str(users), "--shards", "2", limits=limits) as nodes:
+    with cluster(3, "--users", str(users), "--shards", "2") as nodes:
+        if not has_one_owner:
+            nodes[0].cli("restore", OLD_BACKUP)
+        nodes[0].cli("limit", "apply", "-", stdin=limits)
+
         def post(node: Node, path: str, body: object) -> Any:
             request = urllib.request.Request(f"http://{node.http}{path}", json.dumps(body).encode(), {"Authorization": f"Bearer {token}"})
             with urllib.request.urlopen(request) as reply:
@@ -80,7 +82,7 @@ def test_the_reservations_of_a_user_with_keys_have_no_plain_hash_and_settle(tmp_
             node.reread()
         veiled = [*reserve("strict", "id", "job"), *reserve("strict", "call", "call")]  # the same calls again
         for before, after in zip(plain, veiled, strict=True):
-            assert [before.split("-")[hashed] in after for hashed in (0, 1, 3)] == [is_old] * 3
+            assert not any(before.split("-")[hashed] in after for hashed in (0, 1, 3))
 
         for number, one in enumerate([*plain[::2], *veiled[1::2], *reserve("quota", "call", "call")]):
             node = nodes[number % 3]

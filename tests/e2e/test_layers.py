@@ -7,6 +7,7 @@ import urllib.request
 from typing import Any
 
 from lib.nodes import PATIENCE, cluster, until
+from lib.old_backup import OLD_BACKUP
 
 
 def declare(node: Any, name: str, more: str = "") -> tuple[int, str, str]:
@@ -116,19 +117,9 @@ def test_mistakes_in_a_quota_are_named(shared_nodes: Any) -> None:
     assert "burst: expected a quota" in node.run("limit", "apply", "-", stdin="limits: [{name: none, window: day, burst: 0}]")[2]
 
 
-def test_an_old_cluster_refuses_layer_and_converts_its_overrides_later(monkeypatch: Any) -> None:
-    monkeypatch.setenv("BRIGADE_TEST_VERSION", "9")
+def test_an_override_from_before_layers_is_converted() -> None:
     with cluster(1, "--shards", "1") as (node,):
-        declare(node, "old", "plans: {gold: {burst: 5000}}, keys: {acme: gold}")
-        override(node, "set", "old", "--in-flight 9")
-        for verb, words in (("set", "--block --layer block"), ("clear", "--layer override")):
-            code, said = override(node, verb, "old", words)
-            assert code != 0 and "`layer` needs version 10" in said
-        assert (terms(node, "old")["burst"], terms(node, "old")["in_flight"]) == (100, 9)
-        node.end()
-        monkeypatch.delenv("BRIGADE_TEST_VERSION")
-        node.start()
-        node.await_ready()
+        node.cli("restore", OLD_BACKUP)
         until(lambda: terms(node, "old").get("burst") == 5000, "the override lies on the plan")
         assert terms(node, "old")["in_flight"] == 9
 

@@ -1,10 +1,10 @@
-"""A new cluster gives all limits of a key one owner. An upgraded one, and a backup of it, keep their own rule."""
+"""A new cluster gives all limits of a key one owner. One that has restored an old backup, and a backup of it, keep the old rule."""
 
 import socket
 
-import pytest
 from lib.decisions import decided
-from lib.nodes import HOST, PATIENCE, Node, cluster, free_ports, running
+from lib.nodes import PATIENCE, cluster
+from lib.old_backup import OLD_BACKUP
 
 LIMITS = """limits:
   - {name: pace, per: key, rate: 1/d, burst: 100}
@@ -34,18 +34,16 @@ def spend(node, left):
         assert status == 200 and answer["results"][1]["remaining"] == left, answer
 
 
-def test_a_backup_carries_the_rule(tmp_path, monkeypatch):
+def test_a_backup_carries_the_rule(tmp_path):
     with cluster(1, limits=LIMITS) as (new,):
         assert has_one_owner(new)
         spend(new, 990)
         new.cli("backup", tmp_path / "new")
-    monkeypatch.setenv("BRIGADE_TEST_VERSION", "11")
-    with cluster(1, limits=LIMITS) as (node,):
+    with cluster(1) as (node,):
+        node.cli("restore", OLD_BACKUP)
+        node.cli("limit", "apply", "-", stdin=LIMITS)
         spend(node, 990)
         spend(node, 980)
-        code, _, warned = node.run("restore", "--replace", "--yes", tmp_path / "new")
-        assert code == 1 and "this backup needs version" in warned, warned
-        monkeypatch.delenv("BRIGADE_TEST_VERSION")
         node.end()
         node.start()
         node.await_ready()
@@ -63,17 +61,3 @@ def test_a_backup_carries_the_rule(tmp_path, monkeypatch):
         for node, left in zip(nodes, (960, 950, 940), strict=True):
             assert not has_one_owner(node)
             spend(node, left)
-
-
-class OldNode(Node):
-    def environment(self):
-        return {**super().environment(), "BRIGADE_TEST_VERSION": "11"}
-
-
-@pytest.mark.parametrize("old", range(3))
-def test_an_older_founder_keeps_the_old_rule(tmp_path, old):
-    ports = free_ports(9)
-    seeds = ",".join(f"{HOST}:{port}" for port in ports[:3])
-    with running([(OldNode if i == old else Node)(tmp_path, f"n{i}", seeds, ports[i::3]) for i in range(3)]) as nodes:
-        nodes[0].cli("limit", "apply", "-", stdin=LIMITS)
-        assert not any(has_one_owner(node) for node in nodes)

@@ -4,7 +4,6 @@ import pathlib
 import signal
 import urllib.request
 
-import pytest
 from lib.decisions import decided
 from lib.nodes import PATIENCE, Node, ask, cluster, until
 
@@ -79,10 +78,3 @@ def test_what_needs_a_rate_says_so() -> None:
                      "override set api --node n1 --pin 5 --reason why", "override set api --key ann --exempt --reason why"):
             code, _, warned = node.run(*line.split())
             assert code != 0 and "api has no rate" in warned, warned
-
-
-def test_an_older_cluster_refuses_it(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("BRIGADE_TEST_VERSION", "12")
-    with cluster(1) as (node,):
-        code, _, warned = node.run("limit", "apply", "-", stdin=LIMITS)
-        assert code == 1 and "needs version 13 of the cluster" in warned, warned

@@ -301,17 +301,6 @@ def test_a_deletion_counts_and_asks_and_protect_forbids_it(tmp_path: pathlib.Pat
         assert node.cli("limit", "get") == before
 
 
-def test_an_older_cluster_refuses_what_it_cannot_store(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("BRIGADE_TEST_VERSION", "10")
-    with cluster(1, limits=LIMITS) as (node,):
-        node.cli("plan", "import", "-", stdin="key,plan\nacme,business\n")
-        node.cli("plan", "clear", "acme", "--at-period-end")
-        for words in (("forget", "acme"), ("plan", "set", "acme", "starter", "--at-period-end"), ("limit", "apply", "-")):
-            code, _, warned = node.run(*words, stdin=LIMITS.replace("notify_at: [80%]", "protect: true"))
-            assert code == 1 and "needs version 11 of the cluster" in warned
-        assert "is blocked" in node.cli("block", "acme", "--reason", "unpaid") and "ends " in node.cli("plan", "list")
-
-
 def test_a_user_reaches_only_its_own_customers(tmp_path: pathlib.Path) -> None:
     users = tmp_path / "users.yaml"
     users.write_text("anonymous: [operate]\nusers:\n")

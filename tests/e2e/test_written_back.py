@@ -1,7 +1,7 @@
 """A program can read an override or a limit, change it, and write it back."""
 
 import pytest
-from lib.nodes import cluster, until
+from lib.nodes import cluster
 from test_layers import call, names
 
 DAY_MS = 86_400_000
@@ -13,18 +13,12 @@ LIMITS = """limits:
   - {name: orders, in_flight: 50, adapt: {min: 2}}
 """
 RATE, TIMED = {"rate": "5/m", "burst": 50}, {"for_ms": DAY_MS}
-with_layers = pytest.mark.parametrize("node", [10], indirect=True)
 
 
-@pytest.fixture(scope="module", params=[10, 9])
-def node(request):
-    """During an upgrade the cluster version is still 9, which has no layers."""
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("BRIGADE_TEST_VERSION", str(request.param))
-        with cluster(1, "--shards", "1") as (node,):
-            until(lambda: node.get("/v1/status")["cluster"]["version"] == request.param, "the cluster has its version")
-            node.cli("limit", "apply", "-", stdin=LIMITS)
-            yield node
+@pytest.fixture(scope="module")
+def node():
+    with cluster(1, "--shards", "1", limits=LIMITS) as (node,):
+        yield node
 
 
 def put(node, target, body):
@@ -58,7 +52,6 @@ def test_changed_terms_come_into_force_whatever_layer_was_read(node):
         assert get(node, target).items() >= change.items()
 
 
-@with_layers
 def test_other_terms_do_not_lift_the_block_that_was_read(node):
     target = "pace?key=barred"
     put(node, target, {"block": True})
@@ -76,7 +69,6 @@ def test_a_copy_must_not_name_another_subject_and_nobody_chooses_a_window(node):
     assert put(node, "pace?key=second", read)["burst"] == 5
 
 
-@with_layers
 def test_other_layers_stay(node):
     target = "pace?key=layered"
     put(node, target, {"plan": "gold"})
@@ -88,7 +80,6 @@ def test_other_layers_stay(node):
     assert names(put(node, target, lowest)["layers"]) == ["block", "timed", "override", "plan"]
 
 
-@with_layers
 def test_layers_of_any_shape_are_ignored(node):
     for layers in (None, 1, "a", [], [1], [[]], [{}], {"layer": "override"}):
         assert put(node, "pace?key=odd", RATE | {"layer": "override", "layers": layers})["burst"] == 50

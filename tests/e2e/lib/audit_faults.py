@@ -6,9 +6,9 @@ import dataclasses
 import os
 import signal
 import time
-import unittest.mock
 
 from lib.nodes import HOST, Node, running
+from lib.old_backup import OLD_BACKUP
 from lib.slow_disk import slow_disk_environment
 
 TROUBLES = ("slow syncs", "late answers", "late requests", "lost answers", "no connection")
@@ -37,10 +37,10 @@ async def read_value(reader):
 
 
 def found_for(seed, nodes):
-    """Every third seed gets an upgraded cluster, in which each limit of a key has its own owner."""
+    """Every third seed gets a cluster in which each limit of a key has its own owner."""
     if seed % 3 == 0:
-        with unittest.mock.patch.dict(os.environ, BRIGADE_TEST_VERSION="11"), running(nodes):
-            pass
+        with running(nodes):
+            nodes[0].cli("restore", OLD_BACKUP)
 
 
 class TroubledNode(Node):
