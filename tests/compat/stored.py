@@ -31,6 +31,13 @@ def declared(cluster: Cluster) -> dict[str, Any]:
     }
 
 
+def drop_retired_settings(limit: dict[str, Any]) -> None:
+    limit.pop("on_isolated", None)
+    limit.get("lend", {}).pop("max_share", None)
+    if limit.get("fairness") == "karma":
+        limit["fairness"] = "maxmin"
+
+
 def differences(expected: Any, found: Any, path: str) -> Iterator[str]:
     """Fields may be added."""
     if isinstance(expected, dict) and isinstance(found, dict):
@@ -131,6 +138,8 @@ def check_later_windows(cluster: Cluster, quotas: list[Reading]) -> Iterator[str
 
 def check_state(program: Path, directory: Path, part: str) -> Iterator[str]:
     expected = json.loads((directory / f"{part}.json").read_text())
+    for limit in expected["declared"]["limits"].values():
+        drop_retired_settings(limit)
     readings = {reading.name: reading for reading in READINGS}
     with cluster_of(program, expected["token"]) as cluster:
         unpack(directory / f"{part}.tar.xz", cluster, expected["recorded"])

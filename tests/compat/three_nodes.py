@@ -97,7 +97,6 @@ class Cluster:
         self.clock = ShiftedClock(scratch, f"{MID_MONTH:%FT%T}")
         self.ports = {name: dict(zip(("peer", "redis", "http"), free_ports(3), strict=True)) for name in (*NODES, GUEST)}
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
-        self.variables: dict[str, str] = {}  # of the nodes' and commands' environment
 
     def now(self) -> datetime.datetime:
         return datetime.datetime.fromtimestamp(self.clock.now(), datetime.UTC)
@@ -111,7 +110,7 @@ class Cluster:
     def environment(self) -> dict[str, str]:
         inherited = {name: value for name, value in os.environ.items() if not name.startswith("BRIGADE_")}
         own = {"HOME": str(self.folder), "USER": "compat", "BRIGADE_NODE": self.address("n1", "http")} | self.clock.environment
-        return inherited | own | self.variables | ({"BRIGADE_TOKEN": self.token} if self.token else {})
+        return inherited | own | ({"BRIGADE_TOKEN": self.token} if self.token else {})
 
     def run(self, *words: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
         return subprocess.run([self.program, *words], cwd=self.folder, env=self.environment(), input=stdin,

@@ -44,7 +44,7 @@ def findings(cluster: Cluster, node: str) -> dict[str, float]:
     """Returns what is used of each bucket, each bill, and each override's burst."""
     found = {f"{limit} {key}": BURST - cluster.redis("BRIGADE.PEEK", limit, "KEY", key, "COST", 0, node=node)[1]
              for limit in LIMITS for key in KEYS}
-    bills = cluster.answered("GET", "/v1/usage/billed", node=node).json().get("keys", [])  # none before cluster version 9
+    bills = cluster.get("/v1/usage/billed", node)["keys"]
     found |= {f"bill {row['key']}": row["used"] for row in bills if row["key"]}
     return found | {f"override {one['key']}": one["burst"] for one in cluster.get("/v1/overrides", node)["overrides"]}
 
@@ -60,17 +60,15 @@ def commit_unseen(cluster: Cluster, leader: str, follower: str) -> None:
     time.sleep(HALT)
 
 
-def record_under_load(program: Path, directory: Path, version: int) -> None:
+def record_under_load(program: Path, directory: Path) -> None:
     """It is chance which requests the last round trip carries, so this goes on until it has one of each kind."""
-    while not {"untouched", "strict", "billed", "override"} <= {name.split()[0] for name in record_once(program, directory, version)}:
+    while not {"untouched", "strict", "billed", "override"} <= {name.split()[0] for name in record_once(program, directory)}:
         pass
 
 
-def record_once(program: Path, directory: Path, version: int) -> list[str]:
+def record_once(program: Path, directory: Path) -> list[str]:
     """Returns the strict requests and overrides that were acknowledged last."""
-    archive = directory / f"loaded-{version}.tar.xz"
     with cluster_of(program, host=RECORDING_HOST) as cluster, ThreadPoolExecutor(64) as pool:
-        cluster.variables["BRIGADE_TEST_VERSION"] = str(version)
         cluster.configure()
         cluster.start()
         declared = limits_file(f"name: {name}, per: key, burst: {BURST}, {terms}" for name, terms in LIMITS.items())
@@ -91,6 +89,8 @@ def record_once(program: Path, directory: Path, version: int) -> list[str]:
                 cluster.stop(signal.SIGKILL, behind)
             acknowledged.update(load(others[turn % 2], [name for name in LIMITS if name != "untouched"]))
             time.sleep(0.1)
+        version = cluster.get("/v1/status", others[0])["cluster"]["version"]
+        archive = directory / f"loaded-{version}.tar.xz"
         leader = cluster.get("/v1/shards", others[0])["shards"][0]["leader"]
         (follower,) = set(others) - {leader}
 
@@ -113,7 +113,6 @@ def record_once(program: Path, directory: Path, version: int) -> list[str]:
 
     # An entry that nobody was told of is committed too, since two nodes have it. The recorded program shows which those are.
     with cluster_of(program) as cluster:
-        cluster.variables["BRIGADE_TEST_VERSION"] = str(version)
         unpack(archive, cluster, recorded)
         cluster.start(follower, behind)
         found = findings(cluster, follower)
