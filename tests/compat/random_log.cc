@@ -27,7 +27,7 @@ constexpr std::uint64_t kManyKeys = 1200;
 RandomLog::RandomLog(std::uint64_t seed) : rng_(seed), usual_(usual_limits()) {}
 
 void RandomLog::extend(node::ClusterVersion version, std::size_t entries) {
-  add(node::RaiseVersion{.version = version});
+  add_entry(wire::StoreCodec().encode(node::Command(node::RaiseVersion{.version = version})));
   for (int quarter = 0; quarter < 4; ++quarter) {
     const std::size_t end = log_.size() + entries / 4;
     while (log_.size() < end) {
@@ -35,7 +35,7 @@ void RandomLog::extend(node::ClusterVersion version, std::size_t entries) {
     }
     if (quarter == 1 && entries > kManyKeys) {
       throttle(kManyKeys);
-    } else if (quarter < 3 && knows(node::kBackupVersion)) {
+    } else if (quarter < 3) {
       restore();
     }
   }
@@ -82,7 +82,8 @@ void RandomLog::step() {
 
 bool RandomLog::add(const node::Command& command) {
   const std::string bytes = wire::StoreCodec().encode(command);
-  const bool fits = knows(node::needed_version(command)) && wire::decode_command(bytes);
+  const bool fits =
+      node::needed_version(command) <= store_.meta().version && wire::decode_command(bytes);
   if (fits) {
     add_entry(bytes);
   }
@@ -100,10 +101,6 @@ void RandomLog::add_entry(const std::string& command) {
 node::ShardTime RandomLog::later() {
   const std::int64_t most_ms = rng_.chance(1, 150) ? 900'000 : one_of(rng_, {0, 3, 30, 300, 4000});
   return now_ += base::milliseconds(rng_.between(0, most_ms));
-}
-
-bool RandomLog::knows(node::ClusterVersion version) const {
-  return store_.meta().version >= version;
 }
 
 Tokens RandomLog::part_of(Tokens whole) {
@@ -142,7 +139,7 @@ std::vector<std::string> RandomLog::tables_of(const LimitSpec& limit) const {
 bool RandomLog::declare(const LimitSpec& spec, Configure command) {
   command.stamp = later();
   command.limits = {spec};
-  command.wall_ms = knows(node::kBillingVersion) ? window_ : 0;
+  command.wall_ms = window_;
   if (!command.restore && lacks_counters(spec)) {
     command.counted = {spec.name};
   }
@@ -158,26 +155,25 @@ void RandomLog::change_limit(const LimitSpec& usual) {
     LimitSpec spec = usual;
     if (known != nullptr && rng_.chance(2, 3)) {
       spec = varied(known->spec, rng_);
-    } else if (usual.per_key && knows(node::kCustomersVersion) && rng_.chance(3, 4)) {
+    } else if (usual.per_key && rng_.chance(3, 4)) {
       spec = with_groups(usual, rng_);
     }
-    if (knows(node::kBillingVersion) && rng_.chance(2, 3)) {
+    if (rng_.chance(2, 3)) {
       spec = with_billing(spec, rng_);
     }
-    if (knows(node::kSupportVersion) && rng_.chance(1, 2)) {
+    if (rng_.chance(1, 2)) {
       spec = with_support(spec, rng_);
     }
-    if (knows(node::kCeilingsVersion) && rng_.chance(1, 3)) {
+    if (rng_.chance(1, 3)) {
       spec = with_ceilings_or_pauses(spec, rng_);
     }
-    spec.client_reset = knows(node::kOnlyCeilingsVersion) && spec.per_key && rng_.chance(1, 2);
-    spec.sliding =
-        knows(node::kSlidingVersion) && spec.mode == bucket::Mode::kStrict && rng_.chance(1, 2);
+    spec.client_reset = spec.per_key && rng_.chance(1, 2);
+    spec.sliding = spec.mode == bucket::Mode::kStrict && rng_.chance(1, 2);
     if (spec.sliding) {
       spec.charges = false;
       spec.set_rate({.amount = spec.burst, .period = base::seconds(rng_.between(1, 100))});
     }
-    if (knows(node::kOnlyCeilingsVersion) && rng_.chance(1, 20)) {
+    if (rng_.chance(1, 20)) {
       spec = {.name = usual.name, .adapt = {.per_node = true}};
     }
     Configure command{.prune = rng_.chance(1, 100)};
@@ -209,7 +205,7 @@ void RandomLog::add_leaders_memory(const LimitSpec& limit, Configure& command) {
 
 void RandomLog::change_keys(const LimitSpec& limit) {
   using enum KeyChange::Act;
-  Configure command{.stamp = later(), .wall_ms = knows(node::kBillingVersion) ? window_ : 0};
+  Configure command{.stamp = later(), .wall_ms = window_};
   for (int count = one_of(rng_, {1, 1, 1, 3}); count > 0; --count) {
     const Key key = key_of(limit);
     KeyChange change{.act = one_of(rng_, {kDeclare, kOverride, kOverride, kReset}),
@@ -217,25 +213,25 @@ void RandomLog::change_keys(const LimitSpec& limit) {
                      .key = key.text};
     if (change.act == kReset) {
       change.request = some_request();
-      change.by_client = knows(node::kOnlyCeilingsVersion) && rng_.chance(1, 2);
+      change.by_client = rng_.chance(1, 2);
     } else if (rng_.chance(3, 4)) {
       change.rule.terms = some_terms(rng_);
     }
-    if (change.rule.terms && knows(node::kBillingVersion) && rng_.chance(1, 3)) {
+    if (change.rule.terms && rng_.chance(1, 3)) {
       change.rule.terms = rng_.chance(1, 2) ? change.rule.terms : bucket::KeyTerms();
       change.rule.terms->start.set({.zone = one_of<std::string>(rng_, {"", "Asia/Tokyo"}),
                                     .day = one_of<std::uint8_t>(rng_, {2, 7}),
                                     .day_of = bucket::Window::kMonth});
     }
     change.rule.expires_ms = change.act == kOverride ? one_of(rng_, {0, 0, 1000, 2000}) : 0;
-    if (change.act == kOverride && knows(node::kLayersVersion) && rng_.chance(1, 3)) {
+    if (change.act == kOverride && rng_.chance(1, 3)) {
       using Layer = node::KeyLayer;
       change.rule.layer = one_of(
           rng_, {Layer::kCalendar, Layer::kPlan, Layer::kOverride, Layer::kTimed, Layer::kBlock});
-      if (knows(node::kSupportVersion) && rng_.chance(1, 4)) {
+      if (rng_.chance(1, 4)) {
         change.rule.layer = Layer::kNext;
       }
-    } else if (knows(node::kSupportVersion) && rng_.chance(1, 10)) {
+    } else if (rng_.chance(1, 10)) {
       change = {.act = KeyChange::Act::kForget, .id = change.id, .key = change.key};
     }
     command.keys.push_back(change);
@@ -312,7 +308,7 @@ void RandomLog::take_strictly(const LimitSpec& limit) {
   for (std::uint64_t count = 1 + rng_.below(3); count > 0; --count) {
     const Key key = key_of(limit);
     const std::uint64_t form = rng_.below(10);
-    const bool has_text = limit.needs_key_text() && knows(node::kCustomersVersion);
+    const bool has_text = limit.needs_key_text();
     batch.takes.push_back({.ledger = key.id,
                            .id = some_request(),
                            .cost = part_of(key.policy.burst),
@@ -329,18 +325,16 @@ void RandomLog::take_strictly(const LimitSpec& limit) {
                                .actual = amount.scaled(rng_.between(0, 1), 2),
                                .holder = one_of<std::uint64_t>(rng_, {0, 0, 1}),
                                .cost = rng_.chance(1, 2) ? amount : Tokens{}});
-      batch.settles.back().calls_off = knows(node::kSlidingVersion) && rng_.chance(1, 2);
+      batch.settles.back().calls_off = rng_.chance(1, 2);
     }
   }
-  if (knows(node::kBillingVersion)) {
-    batch.wall_ms = window_;
-    batch.ids_kept = rng_.chance(1, 20) ? 3 : 0;
-    batch.reservations_kept = rng_.chance(1, 20) ? 1 : 0;
-    node::StrictTake& take = batch.takes.back();
-    take.no_room = rng_.chance(1, 10);
-    take.priority = !limit.priorities.empty() && rng_.chance(1, 2) ? "low" : "";
-    take.only_counts = limit.count_all && rng_.chance(1, 4);
-  }
+  batch.wall_ms = window_;
+  batch.ids_kept = rng_.chance(1, 20) ? 3 : 0;
+  batch.reservations_kept = rng_.chance(1, 20) ? 1 : 0;
+  node::StrictTake& take = batch.takes.back();
+  take.no_room = rng_.chance(1, 10);
+  take.priority = !limit.priorities.empty() && rng_.chance(1, 2) ? "low" : "";
+  take.only_counts = limit.count_all && rng_.chance(1, 4);
   add(batch);
 }
 
@@ -349,21 +343,21 @@ void RandomLog::spend_ahead(const LimitSpec& limit) {
   for (std::uint64_t count = 1 + rng_.below(3); count > 0; --count) {
     const Key key = key_of(limit);
     const Tokens amount = part_of(key.policy.burst);
-    if (knows(node::kAllowanceVersion) && rng_.chance(1, 4)) {
+    if (rng_.chance(1, 4)) {
       command.allowances.push_back(
           {.limit = key.policy.name,
            .per_key = limit.per_key,
            .amount = rng_.chance(1, 4) ? Tokens{} : key.policy.burst.scaled(1, 20),
            .deduct = rng_.chance(2, 3)});
     }
-    if (knows(node::kAllowanceVersion) && rng_.chance(1, 3)) {
+    if (rng_.chance(1, 3)) {
       command.spent.push_back(
           {.limit = key.policy.name, .keys = {{key.id.key, amount.scaled(1, 20)}}});
     } else {
       command.spends.push_back(
           {.ledger = key.bucket(), .amount = rng_.chance(1, 6) ? -amount : amount});
     }
-    if (knows(node::kCustomersVersion) && limit.per_key) {
+    if (limit.per_key) {
       if (limit.has_windows()) {
         command.texts.push_back({.id = key.id, .text = key.text});
       }
@@ -389,7 +383,7 @@ void RandomLog::throttle(std::uint64_t keys) {
                               .implicit = terms,
                               .amount = Tokens::whole(rng_.between(1, 2))});
   }
-  if (knows(node::kAllowanceVersion) && keys < 2) {
+  if (keys < 2) {
     command.allowances.push_back({.limit = name,
                                   .per_key = true,
                                   .implicit = terms,
@@ -415,12 +409,11 @@ void RandomLog::mark_slots(const LimitSpec& limit) {
 void RandomLog::change_bans(const LimitSpec& limit) {
   const Key key = key_of(limit);
   const std::int64_t wall_ms = 1 + later() / base::milliseconds(1);
-  const node::BanRecord ban{
-      .id = key.id,
-      .key = key.text,
-      .began_ms = wall_ms,
-      .ends_ms = wall_ms + 600'000,
-      .kept_ms = knows(node::kBillingVersion) ? wall_ms + 600'000 * (wall_ms % 3) : 0};
+  const node::BanRecord ban{.id = key.id,
+                            .key = key.text,
+                            .began_ms = wall_ms,
+                            .ends_ms = wall_ms + 600'000,
+                            .kept_ms = wall_ms + 600'000 * (wall_ms % 3)};
   if (rng_.chance(1, 4)) {
     add(node::Handover{.stamp = now_, .bans = {ban}});
   } else {
@@ -441,10 +434,8 @@ void RandomLog::change_leader(const LimitSpec& limit) {
     Configure memory;
     add_leaders_memory(limit, memory);
     node::Handover last{.stamp = later(), .limits = memory.buckets, .credits = memory.credits};
-    if (knows(node::kQueuesVersion)) {
-      last.queues = {{.ledger = key_of(limit).id, .waiting = 2}};
-    }
-    if (knows(node::kKeptAllowancesVersion) && rng_.chance(1, 2)) {
+    last.queues = {{.ledger = key_of(limit).id, .waiting = 2}};
+    if (rng_.chance(1, 2)) {
       const Key key = key_of(limit);
       last.allowances = {{.limit = key.policy.name,
                           .per_key = limit.per_key,
@@ -467,15 +458,14 @@ void RandomLog::change_override(const LimitSpec& limit) {
     add(node::ClearOverride{.limit = limit.name, .node = node, .expires_ms = expires_ms});
   } else {
     node::OverrideRule rule{.pin = Tokens::whole(5), .expires_ms = expires_ms};
-    rule.no_borrow = knows(node::kCeilingsVersion) && rng_.chance(1, 2);
+    rule.no_borrow = rng_.chance(1, 2);
     add(node::SetOverride{.limit = limit.name, .node = node, .rule = rule});
   }
 }
 
 void RandomLog::change_session() {
   if (rng_.chance(1, 30)) {
-    const std::uint64_t nodes = knows(node::kGuestsVersion) ? 6 : 2;
-    add(node::RemoveNode{.stamp = later(), .node = node::NodeId(3 + rng_.below(nodes))});
+    add(node::RemoveNode{.stamp = later(), .node = node::NodeId(3 + rng_.below(6))});
   } else if (store_.sessions().size() < 2 + rng_.below(3)) {
     const std::uint64_t start = 1 + log_.size() / 200;
     add(node::OpenSession{.node = some_node(),
@@ -511,7 +501,7 @@ void RandomLog::save(const LimitSpec& limit, Configure& step) {
                                      .window_began_ms = table.window,
                                      .buckets = table.keys.listing(SIZE_MAX, base::TimePoint(now_)),
                                      .group = node::TableId(name).group()});
-    if (knows(node::kKeptRecordsVersion) && limit.per_key && rng_.chance(1, 4)) {
+    if (limit.per_key && rng_.chance(1, 4)) {
       step.restore->buckets.back().kept = {{.key = key.id.key, .minted = part_of(limit.burst)}};
     }
   }
@@ -519,11 +509,8 @@ void RandomLog::save(const LimitSpec& limit, Configure& step) {
     const auto* const own = std::get_if<node::KeyRecord>(&record);
     const auto* const ban = std::get_if<node::BanRecord>(&record);
     if (own != nullptr && own->id.limit == limit.name && rng_.chance(4, 5)) {
-      const bool has_layers = knows(node::kLayersVersion);
-      step.keys.push_back({.id = own->id,
-                           .key = own->key,
-                           .rule = {.terms = has_layers ? own->declared : own->in_force()}});
-      for (const node::OverrideRule& layer : has_layers ? own->by_hand : node::KeyLayers()) {
+      step.keys.push_back({.id = own->id, .key = own->key, .rule = {.terms = own->declared}});
+      for (const node::OverrideRule& layer : own->by_hand) {
         step.keys.push_back(
             {.act = KeyChange::Act::kOverride, .id = own->id, .key = own->key, .rule = layer});
       }
@@ -550,7 +537,7 @@ void RandomLog::save(const LimitSpec& limit, Configure& step) {
 
 void RandomLog::restore() {
   const std::uint64_t number = log_.size();
-  const bool one_owner = knows(node::kOneOwnerVersion) && !store_.meta().seed.one_owner;
+  const bool one_owner = !store_.meta().seed.one_owner;
   const auto step_of = [&](Restore::Step step) {
     Restore restore{.step = step, .number = number, .seed = kKeySeed};
     restore.one_owner = one_owner;

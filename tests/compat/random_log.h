@@ -17,7 +17,8 @@ class RandomLog {
  public:
   explicit RandomLog(std::uint64_t seed);
 
-  // Raises the cluster version, and adds about this many entries.
+  // Raises the cluster version, and adds about this many entries. Requires: kOldestVersion or
+  // later.
   void extend(node::ClusterVersion version, std::size_t entries);
   [[nodiscard]] const Log& log() const { return log_; }
 
@@ -36,7 +37,6 @@ class RandomLog {
   bool add(const node::Command& command);
   void add_entry(const std::string& command);
   [[nodiscard]] node::ShardTime later();
-  [[nodiscard]] bool knows(node::ClusterVersion version) const;
   [[nodiscard]] base::Tokens part_of(base::Tokens whole);
   [[nodiscard]] node::NodeId some_node();
   [[nodiscard]] node::KeyHash some_request();

@@ -12,7 +12,7 @@ using bucket::LimitSpec;
 using node::Configure;
 
 bool RandomLog::lacks_counters(const LimitSpec& limit) const {
-  return limit.has_windows() && knows(node::kCountersVersion) && !store_.has_counters(limit.name);
+  return limit.has_windows() && !store_.has_counters(limit.name);
 }
 
 void RandomLog::convert(const LimitSpec& limit) {
@@ -31,11 +31,9 @@ void RandomLog::begin_window(const LimitSpec& limit) {
       command.spends.push_back({.ledger = {table, key.id.key}, .window = window_});
     }
   }
-  if (knows(node::kCustomersVersion)) {
-    command.corrections.push_back({.table = key.policy.name,
-                                   .keys = {{key.id.key, Tokens::whole(one_of(rng_, {-2, 3}))}},
-                                   .incomplete = rng_.chance(1, 8)});
-  }
+  command.corrections.push_back({.table = key.policy.name,
+                                 .keys = {{key.id.key, Tokens::whole(one_of(rng_, {-2, 3}))}},
+                                 .incomplete = rng_.chance(1, 8)});
   add(command);
 }
 
@@ -57,7 +55,7 @@ void RandomLog::count(const LimitSpec& limit, const Key& key) {
   const node::CounterTables::Table& table = *store_.counters().counting(limit.name);
   bucket::Counter counter = store_.counter(table, key.id.key);
   const Tokens cost = part_of(key.policy.burst);
-  if (knows(node::kCallsVersion) && !keeps_calls(limit) && rng_.chance(1, 3)) {  // it stays open
+  if (!keeps_calls(limit) && rng_.chance(1, 3)) {  // it stays open
     bucket::CounterMark mark;
     node::QuotaKey{table.head, key.policy, key.id.key, counter, store_.meta().version}.count(
         store_.reservations(), cost, bucket::Counting::kCharge, /*keeps=*/true, mark);
@@ -72,7 +70,7 @@ void RandomLog::count(const LimitSpec& limit, const Key& key) {
     window_ += rng_.between(0, 40) * bucket::kMsPerDay;
     update.windows = {{.calendar = counter.calendar, .number = window_}};
   }
-  if (knows(node::kQueuesVersion) && !keeps_calls(limit) && rng_.chance(1, 3)) {
+  if (!keeps_calls(limit) && rng_.chance(1, 3)) {
     using enum node::CallEnd::By;
     update.calls = {{.id = some_request(),
                      .number = 4 * log_.size() + 1,
@@ -84,8 +82,7 @@ void RandomLog::count(const LimitSpec& limit, const Key& key) {
 }
 
 bool RandomLog::keeps_calls(const LimitSpec& limit) const {
-  return knows(node::kCallsVersion) && limit.mode == bucket::Mode::kStrict &&
-         store_.has_counters(limit.name);
+  return limit.mode == bucket::Mode::kStrict && store_.has_counters(limit.name);
 }
 
 // What may happen to one call, in any order, while its key's credit, use and window change.
@@ -133,7 +130,7 @@ void RandomLog::add_to_call(node::StrictTake take, node::StrictBatch& batch) {
                    .window = window_ - one_of(rng_, {0, 0, 40}) * bucket::kMsPerDay};
     batch.takes.push_back(take);
   } else {
-    if (knows(node::kQueuesVersion) && rng_.chance(1, 6)) {
+    if (rng_.chance(1, 6)) {
       take.call.number = node::every_try_of(take.call.number);
     }
     take.call.user += rng_.chance(1, 12) ? 1 : 0;
@@ -152,7 +149,7 @@ void RandomLog::save_use(const LimitSpec& limit, node::Restore& step) {
     table->keys.for_each([&](const node::KeyHash& key, const auto& entry) {
       step.counters.back().keys.push_back(table->record_of(key, entry));
     });
-  } else if (limit.has_windows() && knows(node::kCustomersVersion)) {
+  } else if (limit.has_windows()) {
     const Key key = key_of(limit);
     step.usage.push_back(
         {.limit = limit.name,

@@ -41,8 +41,9 @@ void print_contents(const Log& log) {
 int record(const std::string& path, const std::vector<std::uint64_t>& numbers) {
   RandomLog random(numbers[0]);
   for (std::size_t i = 1; i < numbers.size(); i += 2) {
-    if (numbers[i] > node::kNewestVersion) {
-      std::fprintf(stderr, "the newest cluster version is %d\n", node::kNewestVersion);
+    if (numbers[i] < node::kOldestVersion || numbers[i] > node::kNewestVersion) {
+      std::fprintf(stderr, "expected cluster versions from %d to %d\n", node::kOldestVersion,
+                   node::kNewestVersion);
       return 2;
     }
     random.extend(static_cast<node::ClusterVersion>(numbers[i]), numbers[i + 1]);

@@ -11,7 +11,7 @@ namespace {
 
 // Counts the Raft messages that arrive.
 struct Member final : app::PeerInbox {
-  Member(asio::io_context& io, std::uint64_t number, node::ClusterVersion version) : id(number) {
+  Member(asio::io_context& io, std::uint64_t number) : id(number) {
     auto sockets = net::bind_peer_sockets(io, {"127.0.0.1", 0});
     REQUIRE(sockets);
     address = sockets->bound.text();
@@ -21,7 +21,6 @@ struct Member final : app::PeerInbox {
                               .name = "n" + std::to_string(number),
                               .advertised = address};
     peers.emplace(io, std::move(*sockets), net::MeshOptions{.self = self, .limits = {}}, *this);
-    peers->need_version(version);
   }
 
   void send(const Member& to, raft::Body body) {
@@ -37,8 +36,7 @@ struct Member final : app::PeerInbox {
     ++(std::holds_alternative<raft::Append>(message.body) ? appends : others);
   }
   void received(base::NodeId /*from*/, const node::PeerMessage& /*message*/) override {}
-  void received(const gossip::BootstrapMessage& /*message*/,
-                node::ClusterVersion /*known*/) override {}
+  void received(const gossip::BootstrapMessage& /*message*/) override {}
   void received(const std::string& /*from*/, gossip::Datagram /*datagram*/) override {}
   void reached(base::NodeId /*peer*/) override {}
   void requested(gossip::StreamMessage /*message*/, net::Answer /*answer*/) override {}
@@ -54,11 +52,11 @@ struct Member final : app::PeerInbox {
 
 // Sends 6 MB of appends and then `body`, round after round. Returns whether `body` ever arrives
 // before half of them. A lane is opened when it is first needed, so the first rounds may lack it.
-bool overtakes_appends(const raft::Body& body, node::ClusterVersion version, int rounds) {
+bool overtakes_appends(const raft::Body& body, int rounds) {
   constexpr int kAppends = 200;
   asio::io_context io;
-  Member from(io, 1, version);
-  Member to(io, 2, version);
+  Member from(io, 1);
+  Member to(io, 2);
   from.peers->know(to.id, to.address, {});
   to.peers->know(from.id, from.address, {});
   raft::Append append;
@@ -89,13 +87,12 @@ TEST_SUITE("e2e/peers") {
     for (const raft::Body& body : std::vector<raft::Body>{raft::Heartbeat{}, raft::HeartbeatReply{},
                                                           raft::VoteRequest{}, raft::VoteReply{}}) {
       CAPTURE(body.index());
-      CHECK(overtakes_appends(body, node::kControlLaneVersion, 50));
+      CHECK(overtakes_appends(body, 50));
     }
   }
 
-  TEST_CASE("other messages stay in order, and so do all in a cluster of an earlier version") {
-    CHECK_FALSE(overtakes_appends(raft::AppendReply{}, node::kControlLaneVersion, 5));
-    CHECK_FALSE(overtakes_appends(raft::Heartbeat{}, node::kControlLaneVersion - 1, 5));
+  TEST_CASE("other messages stay in order") {
+    CHECK_FALSE(overtakes_appends(raft::AppendReply{}, 5));
   }
 }
 

@@ -1,5 +1,8 @@
 #include "net/handshake.h"
 
+#include <cstdint>
+#include <vector>
+
 #include <doctest/doctest.h>
 
 #include "base/hex.h"
@@ -13,8 +16,7 @@ using namespace brigade::net;
 namespace {
 
 Handshake example() {
-  return {.newest = 1,
-          .purpose = Purpose::kBulk,
+  return {.purpose = Purpose::kBulk,
           .cluster = base::ClusterId{0x0102030405060708, 0x090a0b0c0d0e0f10},
           .node = base::NodeId(0xa1b2c3),
           .boot = {5, 6},
@@ -34,7 +36,9 @@ Handshake other() {
 
 TEST_SUITE("net/hello") {
   TEST_CASE("golden bytes: a greeting never changes its layout") {
-    CHECK(base::hex(encode(example())) ==
+    Handshake hello = example();
+    hello.newest = 1;
+    CHECK(base::hex(encode(hello)) ==
           "42524744"                          // magic
           "01000100"                          // protocols
           "0201"                              // purpose, flags
@@ -77,7 +81,7 @@ TEST_SUITE("net/hello") {
       return !decode_hello(encode(hello));
     };
     CHECK(refuses([](Handshake& h) { h.node = base::NodeId(); }));
-    CHECK(refuses([](Handshake& h) { h.oldest = 9; }));
+    CHECK(refuses([](Handshake& h) { h.oldest = kNewestProtocol + 1; }));
     CHECK(refuses([](Handshake& h) { h.purpose = static_cast<Purpose>(5); }));
     CHECK(refuses([](Handshake& h) { h.name = "a\x1b[2J"; }));
     CHECK_FALSE(decode_refused(""));
@@ -146,8 +150,7 @@ TEST_SUITE("net/hello") {
     Handshake future = other();
     future.oldest = kNewestProtocol + 1;
     future.newest = kNewestProtocol + 5;
-    Handshake mine = example();
-    mine.newest = kNewestProtocol;
+    const Handshake mine = example();
     const auto refused = judge(mine, future, base::NodeId());
     REQUIRE(refused);
     CHECK(refused->code == Refusal::kProtocol);
@@ -157,15 +160,37 @@ TEST_SUITE("net/hello") {
     CHECK_FALSE(judge(mine, future, base::NodeId()));
   }
 
-  TEST_CASE("release b7c2029 is recognised by its greeting and by its refusal") {
-    Handshake mine = example();
-    mine.newest = kNewestProtocol;
-    const auto refused = judge(mine, other(), base::NodeId());
-    REQUIRE(refused);
-    CHECK(refused->reason.starts_with("n2 runs release b7c2029"));
-    CHECK(names_old_release(refused->reason));
-    const Refused theirs{Refusal::kProtocol, "n1 speaks protocol 8..8, n2 1..1"};
-    CHECK(decode_refused(encode(theirs))->reason == refused->reason);
+  TEST_CASE("a peer that may lead below version 14 is refused, and told to restart all nodes") {
+    struct Greeting {
+      std::uint16_t our_version;
+      std::uint16_t oldest;
+      std::uint16_t newest;
+      bool guest;
+      bool is_refused;
+    };
+    for (const Greeting& row : std::vector<Greeting>{{9, 9, 13, false, true},
+                                                     {kAnyProtocol, kAnyProtocol, 13, true, true},
+                                                     {9, 9, 14, false, true},
+                                                     {kAnyProtocol, 13, 14, false, true},
+                                                     {14, 9, 14, false, false},  // it only lags
+                                                     {9, 14, 14, false, false},  // we only lag
+                                                     {9, 9, 14, true, false},
+                                                     {9, kAnyProtocol, 14, false, false},
+                                                     {9, 9, kNewestProtocol, false, false}}) {
+      INFO("we are at ", row.our_version, ", they speak ", row.oldest, " to ", row.newest);
+      Handshake mine = example();
+      mine.oldest = row.our_version;
+      Handshake theirs = other();
+      theirs.oldest = row.oldest;
+      theirs.newest = row.newest;
+      theirs.guest = row.guest;
+      const auto refused = judge(mine, theirs, base::NodeId());
+      REQUIRE(refused.has_value() == row.is_refused);
+      if (refused) {
+        CHECK(refused->code == Refusal::kProtocol);
+        CHECK(needs_full_restart(decode_refused(encode(*refused))->reason));
+      }
+    }
   }
 }
 

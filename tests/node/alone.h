@@ -58,6 +58,11 @@ class Alone {
     run(3000);
     REQUIRE(node_.ready(now()));
   }
+  // It has just started with this stored shard, and is not ready yet.
+  explicit Alone(const ReplicaState& state)
+      : node_(config(Bug::kNone, 1, 0, 0, kNewestVersion), codec_, base::Prng(1), now()) {
+    node_.add_replica(node_.replica_config(ShardId(0), replica_id(kSelf, 0)), state, now());
+  }
 
   void run(std::int64_t ms) {
     for (std::int64_t i = 0; i < ms; ++i) {

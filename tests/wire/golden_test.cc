@@ -349,7 +349,8 @@ TEST_SUITE("wire/golden") {
                             "010301040105510401010106100401070002"));
     REQUIRE(before.has_value());
     CHECK(encode(*before).view() == encode(digest).view());
-    const auto meta = encode(node::MemberMeta{.redis = "r:1", .region = "eu"});
+    const auto meta =
+        encode(node::MemberMeta{.redis = "r:1", .region = "eu", .cluster_version = 1});
     REQUIRE(meta.has_value());
     CHECK(base::hex(meta->view()) ==
           "100f500107000011192211190a11190a11191a11190a11190a11190407723a31"

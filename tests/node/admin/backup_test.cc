@@ -477,9 +477,6 @@ TEST_CASE("a backup and a restore refuse what they cannot use") {
   CHECK(is_refusal(site.step(Step::kBegin, 0, "junk"), "not a page"));
   const Pages pages = site.back_up();
   CHECK(is_refusal(site.step(Step::kFinish, 5, pages.front()), "not at this step"));
-  site.node().seen({.id = NodeId(2), .name = "n2", .live = true, .version = 7}, site.now());
-  CHECK(is_refusal(site.admin(ReadBackup{}), "n2 runs an older program"));
-  CHECK(is_refusal(site.step(Step::kBegin, 0, pages.front()), "n2 runs an older program"));
 }
 
 TEST_CASE("keys keep what they have spent in present and in removed groups") {

@@ -198,16 +198,14 @@ TEST_CASE("layers: an old override replaces all terms until an entry converts it
   store.apply(++index, change(KeyChange::Act::kOverride, rule(kBoost)));
   store.apply(++index, change(KeyChange::Act::kOverride, rule(kSlots, kNoonMs + 1)));
   CHECK(text_of(store.policy_of("api", id.key)->spec) == "1000 40");
-  CHECK(store.key_limits().ended(kNoonMs, kCustomersVersion).empty());
-  CHECK(needed_version(change(KeyChange::Act::kOverride, {.layer = kBlock})) == kLayersVersion);
 
   store.apply(++index, RaiseVersion{.version = kLayersVersion});
   REQUIRE(store.restore(store.records()));
   CHECK(text_of(store.policy_of("api", id.key)->spec) == "1000 40");
-  store.apply(++index, Configure{.keys = store.key_limits().ended(kNoonMs, kLayersVersion)});
+  store.apply(++index, Configure{.keys = store.key_limits().ended(kNoonMs)});
   CHECK(text_of(store.policy_of("api", id.key)->spec) == "5000 40");
   CHECK(store.key_limits().record(id.key)->by_hand == KeyLayers{rule(kSlots, kNoonMs + 1, kTimed)});
-  CHECK(store.key_limits().ended(kNoonMs, kLayersVersion).empty());
+  CHECK(store.key_limits().ended(kNoonMs).empty());
 }
 
 KeyChange layer_of(const char* limit, std::uint64_t key, const OverrideRule& wanted) {

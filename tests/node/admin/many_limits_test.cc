@@ -298,15 +298,6 @@ TEST_CASE("a status has all limits, or the busiest, or those that match") {
   CHECK(names({.limit = "a17"}, 1) == Names{"a17"});
 }
 
-TEST_CASE("a member with an older program is asked for all limits") {
-  const SurveyRequest some{.partial = true, .limits = {"a"}, .busiest = 5};
-  CHECK(survey_for({.version = kManyLimitsVersion}, some).partial);
-  const SurveyRequest all = survey_for({.version = kFreshWindowVersion}, some);
-  CHECK_FALSE(all.partial);
-  CHECK(all.limits.empty());
-  CHECK(all.busiest == 0);
-}
-
 TEST_CASE("a handover leaves out the limits of which nothing is spent") {
   Cluster cluster;
   cluster.put({.limits = mixed("a", 400)});

@@ -130,9 +130,9 @@ TEST_CASE("the receiver of a transfer tells what arrived, or the one cause why n
     CHECK(receiver.sends<TransferReply>().value().reason ==
           "n2 has an override with --no-lend for api");
   }
-  SUBCASE("an older program") {
+  SUBCASE("no cause") {
     receiver.answer(request, {});
-    CHECK(receiver.sends<TransferReply>().value().reason.ends_with("does not say why"));
+    CHECK(receiver.sends<TransferReply>().value().reason == "n2 lent nothing");
   }
   SUBCASE("no answer") {
     CHECK(receiver.sends<TransferReply>(1100).value().reason == "n2 did not answer");

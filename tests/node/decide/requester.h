@@ -69,6 +69,17 @@ class Requester {
     node_.received(kLeader, message, now());
     turn();
   }
+  // Each request that has taken a place in a queue gets its turn.
+  void give_turns() {
+    run(base::milliseconds(1));
+    QueueNews news{.process = node_.config().boot.low};
+    for (const QueueUpdate& update : take<QueueUpdate>()) {
+      for (const QueuePlace& place : update.places) {
+        news.words.push_back({.id = place.id});
+      }
+    }
+    tell(news);
+  }
   // The decision of this ticket after `time`.
   Decision after(Duration time, Ticket ticket) {
     run(time);

@@ -41,6 +41,7 @@ struct Shard {
   explicit Shard(Bug bug)
       : allocator(kLeaderNode, {.bug = bug}, store, nullptr, at(0).slow),
         session(kShard, kBoot, 0, {.bug = bug}) {
+    store.apply(index, RaiseVersion{.version = kNewestVersion});
     commit(Configure{.limits = {api()}}, at(0));
     session.attach(kApi, own, at(0));
   }

@@ -83,19 +83,13 @@ TEST_CASE("a node counts the CL.THROTTLE requests that another node decides") {
   CHECK(reply.refused.keys.at(0).key == "ann");
 }
 
-TEST_CASE("the status names the members whose program does not count CL.THROTTLE") {
+TEST_CASE("the status has the counts of CL.THROTTLE only of the members that answer") {
   const NodeConfig config{.id = kSelf, .boot = {1, 1}, .name = "n1", .shards = 1};
   Members members(config, {});
-  members.seen({.id = NodeId(2),
-                .name = "old",
-                .state = "alive",
-                .live = true,
-                .version = kCustomersVersion - 1});
-  members.seen({.id = NodeId(3), .name = "silent", .state = "dead", .version = kCustomersVersion});
-  const StatusView status = status_of({{kSelf, {}}, {NodeId(2), {}}}, members, {.load = {}});
+  members.seen({.id = NodeId(3), .name = "silent", .state = "dead"});
+  const StatusView status = status_of({{kSelf, {}}}, members, {.load = {}});
   REQUIRE(status.throttle->nodes.size() == 1);
   CHECK(status.throttle->nodes[0].first == "n1");
-  CHECK(status.throttle->uncounted == std::vector<std::string>{"old"});
 }
 
 }  // namespace brigade::node::throttle_traffic_test

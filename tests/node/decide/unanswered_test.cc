@@ -131,6 +131,7 @@ TEST_CASE("a request that waits for tokens begins a new attempt after each refus
   REQUIRE_FALSE(requester.node().acquire(request, 1, requester.now()));
   const DecisionRequest first = next_ask(requester, {});
   requester.tell(DecisionReply{.ticket = first.ticket, .retry_after = base::milliseconds(100)});
+  requester.give_turns();
   CHECK(next_ask(requester, base::milliseconds(150)).attempt.number > first.attempt.number);
 }
 

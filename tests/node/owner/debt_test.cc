@@ -28,6 +28,7 @@ TEST_CASE("debt goes along in a handover; without one every key counts as fully 
   spec.rate = Rate::per_second(1);
   spec.burst = Tokens::whole(10);
   spec.charges = true;
+  store.apply(1, RaiseVersion{.version = kNewestVersion});
   store.apply(2, Configure{.limits = {spec}, .dropped = {}});
   OwnedBuckets owner(store, OwnerTerm{.begins = 2, .handover = nullptr, .drift = {}}, at(0));
   owner.confirmed(at(0), at(0));

@@ -36,6 +36,7 @@ struct Leader {
   Ticket ticket = 0;
 
   explicit Leader(std::int64_t burst) {
+    store.apply(1, RaiseVersion{.version = kNewestVersion});
     account = apply(OpenSession{.node = NodeId(1), .boot = {1, 2}, .attempt = 1}, 0).account;
     owner.emplace(store, OwnerTerm{.begins = 2, .handover = nullptr, .drift = {}, .memory = memory},
                   at(0));

@@ -21,7 +21,10 @@ using Names = std::vector<std::string>;
 struct Shard {
   TokenStore store{ShardId(0), 1};
 
-  Shard() { store.apply(2, Configure{.limits = {keyed("fast", 20), keyed("slow", 5)}}); }
+  Shard() {
+    store.apply(1, RaiseVersion{.version = kNewestVersion});
+    store.apply(2, Configure{.limits = {keyed("fast", 20), keyed("slow", 5)}});
+  }
   // Of these limits those that nothing is decided of until the entry is applied.
   Names held_by(Configure entry) {
     OwnedBuckets owner(store, OwnerTerm{.begins = 9, .handover = nullptr, .drift = {}}, {});

@@ -263,12 +263,6 @@ TEST_SUITE("node/memory") {
     }
   }
 
-  TEST_CASE("older replicas are told nothing about memory") {
-    CHECK(needed_version(StrictBatch{.takes = {{.no_room = true}}}) == kMemoryVersion);
-    CHECK(needed_version(StrictBatch{.ids_kept = 1}) == kMemoryVersion);
-    CHECK(needed_version(StrictBatch{.reservations_kept = 1}) == kMemoryVersion);
-  }
-
   TEST_CASE("at max_keys a new key is told what it has, and a wait after which it is admitted") {
     bucket::LimitSpec quick = in_memory();
     quick.rate = Rate::of(Tokens::whole(1), base::seconds(2));

@@ -28,8 +28,10 @@ bucket::LimitSpec users(std::int64_t burst) {
 struct Leader {
   TokenStore store{ShardId(0), 1};
   std::optional<OwnedBuckets> owner;
+  Ticket ticket = 0;
 
   Leader() {
+    store.apply(1, RaiseVersion{.version = kNewestVersion});
     store.apply(2, Configure{.limits = {users(10)}, .dropped = {}});
     owner.emplace(store, OwnerTerm{.begins = 2, .handover = nullptr, .drift = {}}, at(0));
     owner->confirmed(at(0), at(0));
@@ -41,8 +43,10 @@ struct Leader {
     owner->end_change();
   }
   DecisionReply reserve(std::uint64_t id, std::int64_t cost, std::int64_t ms) {
-    DecisionRequest ask{
-        .ledger = {.limit = kLimit, .key = kKey}, .cost = whole(cost), .id = {id, id}};
+    DecisionRequest ask{.ticket = ++ticket,
+                        .ledger = {.limit = kLimit, .key = kKey},
+                        .cost = whole(cost),
+                        .id = {id, id}};
     ask.reserve = true;
     const DecisionReply told = owner->decide(ask, at(ms)).value();
     owner->check_invariants();

@@ -8,7 +8,19 @@
 namespace brigade::node::prepaid_buckets_test {
 
 using prepaid::hourly;
-using prepaid::Leader;
+
+// It opens no allowance, so that chunks pay for everything.
+class Leader : public prepaid::Leader {
+ public:
+  explicit Leader(bucket::LimitSpec spec = hourly(), Bug bug = Bug::kNone)
+      : prepaid::Leader(std::move(spec), bug) {
+    elect();
+  }
+  void elect() {
+    prepaid::Leader::elect();
+    owner().allowances().set_changing(true);
+  }
+};
 
 TEST_SUITE("node/ahead_desk") {
   TEST_CASE("the first take waits for a chunk, the next ones do not") {
@@ -336,8 +348,7 @@ TEST_SUITE("node/ahead_desk") {
   }
 
   TEST_CASE("a change that keeps rate and burst gives nothing to a key whose chunk overdrew it") {
-    Leader leader;
-    leader.raise_version();
+    prepaid::Leader leader;
     leader.taken(1000);
     bucket::LimitSpec spec = hourly();
     spec.burst = Tokens::whole(900);  // the key owes 100

@@ -24,6 +24,7 @@ class Leader {
  public:
   explicit Leader(bucket::LimitSpec spec = hourly(), Bug bug = Bug::kNone)
       : spec_(std::move(spec)), bug_(bug) {
+    store_.apply(++index_, RaiseVersion{.version = kNewestVersion});
     configure(spec_);
     elect();
   }
@@ -92,7 +93,6 @@ class Leader {
     REQUIRE(log() == 50);
     REQUIRE(take(cost));
   }
-  void raise_version() { store_.apply(++index_, RaiseVersion{.version = kNewestVersion}); }
   [[nodiscard]] const bucket::LimitSpec& spec() const { return spec_; }
   [[nodiscard]] Tokens credit() const { return owner_->credit(id(), now()); }
   [[nodiscard]] Tokens total() const { return owner_->spendable(id(), now()); }

@@ -29,8 +29,8 @@ DecisionRequest request_for(Ticket ticket, std::int64_t cost) {
 // The owners of one shard, each of which begins from the Handover of the one before.
 class Succession {
  public:
-  explicit Succession(const bucket::LimitSpec& spec, ClusterVersion version = kNewestVersion) {
-    store_.apply(1, RaiseVersion{.version = version});
+  explicit Succession(const bucket::LimitSpec& spec) {
+    store_.apply(1, RaiseVersion{.version = kNewestVersion});
     store_.apply(2, Configure{.limits = {spec}, .dropped = {}});
     owner_.emplace(store_, OwnerTerm{.begins = 2, .handover = nullptr, .drift = {}}, now());
   }
@@ -39,16 +39,14 @@ class Succession {
     owner_->confirmed(now(), now());
     return owner_->decide(request, now()).value();
   }
-  // Returns the entry as the successor has read it. An older program lists who is `waiting`.
-  Handover hand_over(std::vector<WaitingRequest> waiting = {}) {
+  // Returns the entry as the successor has read it.
+  Handover hand_over() {
     Handover written;
-    written.waiting = std::move(waiting);
     owner_->hand_over(written, now());
     const wire::StoreCodec codec;
     Command read;
     REQUIRE(codec.decode(codec.encode(Command(written)), read));
     const Handover& handover = std::get<Handover>(read);
-    CHECK(needed_version(read) <= store_.meta().version);
     owner_.emplace(store_, OwnerTerm{.begins = 9, .handover = &handover, .drift = {}}, now());
     return handover;
   }
@@ -95,7 +93,7 @@ TEST_CASE("the next leader tells a repeated charge its debt and its overdraft") 
   CHECK(again.retry_after == first.retry_after);
 }
 
-TEST_CASE("a Handover lists the newest charges, and none for older programs") {
+TEST_CASE("a Handover lists the newest charges") {
   bucket::LimitSpec spec = keyed_limit(kLimit, 10'000);
   spec.rate = Rate::per_second(10'000);
   Succession shard(spec);
@@ -108,10 +106,6 @@ TEST_CASE("a Handover lists the newest charges, and none for older programs") {
   CHECK(full.charges.front().request.ticket == 2);
   shard.pass(base::seconds(1));
   CHECK(shard.hand_over().charges.empty());
-
-  Succession released(spec, kCustomersVersion);
-  released.ask(request_for(1, 1));
-  CHECK(released.hand_over().charges.empty());
 }
 
 // Charges the tickets from 10 to `last`, for a millionth of a token each.
@@ -154,24 +148,6 @@ TEST_CASE("a request whose charge may be forgotten is in doubt, and no other") {
     other.attempt = {.sender = 78, .number = 1};
     CHECK_FALSE(shard.doubts(other));
   }
-}
-
-TEST_CASE("a request that an older leader kept waiting for a slot is not in doubt") {
-  Succession shard(keyed_limit(kLimit, 10));
-  const DecisionRequest waiter = request_for(5, 1);
-  charge_up_to(shard, 10);
-  shard.pass(ChargedRequests::kHandedFor + base::seconds(1));
-  shard.hand_over({{.ticket = waiter.ticket, .left = std::chrono::minutes(5)}});
-  CHECK(shard.doubts(request_for(6, 1)));
-  CHECK_FALSE(shard.doubts(waiter));
-}
-
-TEST_CASE("below cluster version 10 no request is in doubt") {
-  Succession shard(keyed_limit(kLimit, 10), kCustomersVersion);
-  charge_up_to(shard, 20 + RecentAnswers<ChargedRequest>::kMost);
-  CHECK_FALSE(shard.doubts(request_for(10, 1)));
-  CHECK_FALSE(shard.doubts(request_for(10, 1), true));
-  CHECK(shard.hand_over().forgotten.empty());
 }
 
 // Keys of 1000 tokens, which refill by one a second.

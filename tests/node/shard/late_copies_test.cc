@@ -188,6 +188,7 @@ TEST_CASE("a refusal of an earlier round is not told to the client") {
     reply.round.term = ++term;
   }
   requester.tell(reply);
+  requester.give_turns();
   const DecisionRequest second = only_ask(requester, base::milliseconds(150));
   CHECK(second.round.number > first.round.number);
   CHECK(second.round.term == term);

@@ -126,4 +126,79 @@ TEST_CASE("a cluster rises to the version that all of its programs know") {
   CHECK(alone.node().version() == kNewestVersion);
 }
 
+constexpr std::int64_t kMidnight = 20'500 * bucket::kMsPerDay;
+
+// Ann has used 250 of the quota "calls", which is a bucket. The last entry is a Handover: it gives
+// back 50 of her 300, and says that she has spent 8 of "quick".
+ReplicaState shard_of_version_9(bool is_applied) {
+  bucket::LimitSpec calls = keyed_limit("calls", 1);
+  calls.window = bucket::Window::kDay;
+  calls.set_quota(Tokens::whole(1000));
+  const LedgerId ann{.limit = "calls", .key = KeySpace("calls").hash("ann")};
+  const bucket::KeyListing quick{
+      .keys = {{.key = KeySpace("quick").hash("ann"), .spent = {.spent = Tokens::whole(8)}}}};
+  const std::vector<Command> log{
+      RaiseVersion{.version = 9}, Configure{.limits = {calls, keyed_limit("quick", 10)}},
+      SpendAhead{.spends = {{.ledger = {.limit = "calls"}, .window = kMidnight}}},
+      SpendAhead{.spends = {{.ledger = ann, .amount = Tokens::whole(300)}},
+                 .texts = {{.id = ann, .text = "ann"}}},
+      Handover{.limits = {{.limit = "quick", .per_key = true, .buckets = quick}},
+               .credits = {{.limit = "calls", .keys = {{ann.key, Tokens::whole(50)}}}}}};
+  ReplicaState state;
+  TokenStore store(ShardId(0), 1);
+  std::uint64_t index = 1;
+  for (const Command& command : log) {
+    state.raft.entries.push_back(entry(++index, command));
+    store.apply(index, command);
+  }
+  REQUIRE(store.buckets().usage().keys() == 1);
+  state.raft.hard = {.term = raft::Term(1), .vote = {}, .commit = raft::Index(index)};
+  state.raft.snapshot.last = {.term = raft::Term(1), .index = raft::Index(1)};
+  state.raft.snapshot.conf.voters = {replica_id(kSelf, 0)};
+  if (is_applied) {
+    state.records = store.records();
+    state.raft.applied = raft::Index(index);
+  }
+  return state;
+}
+
+TEST_CASE("an old shard is raised before it serves, without its dead member, and loses nothing") {
+  for (const bool is_applied : {false, true}) {
+    for (const bool is_next_day : {false, true}) {
+      CAPTURE(is_applied);
+      CAPTURE(is_next_day);
+      const std::int64_t wall_ms = kMidnight + 1000 + (is_next_day ? bucket::kMsPerDay : 0);
+      Alone alone(shard_of_version_9(is_applied));
+      alone.node().seen({.id = NodeId(2), .name = "n2", .state = "dead", .version = 9},
+                        alone.now());
+      alone.node().wall_clock(wall_ms, alone.now());
+      const Replica& replica = *alone.node().replicas().at(ShardId(0));
+      alone.slow_disk(base::milliseconds(10));
+      for (int ms = 0; ms < 3000 && !replica.serves(); ++ms) {
+        alone.run(1);
+      }
+      REQUIRE(replica.serves());
+      CHECK(replica.store().meta().version == kOldestVersion);
+      alone.slow_disk({});
+      alone.run(3000);
+
+      // Without the Handover both would have begun empty.
+      CHECK(alone.acquire(of_key("quick", "bob", 10)).admitted());
+      CHECK(alone.acquire(of_key("quick", "ann", 4)).admitted());
+      CHECK_FALSE(alone.acquire(of_key("quick", "ann", 2)).admitted());
+
+      CHECK(replica.store().has_counters("calls"));
+      CHECK(replica.store().buckets().usage().keys() == 0);
+      const std::int64_t used = is_next_day ? 0 : 250;
+      const auto view =
+          std::get<UsageView>(alone.admin(ListUsage{.limit = "calls", .wall_ms = wall_ms}));
+      REQUIRE(view.keys.size() == 1);
+      CHECK(view.keys[0].key == "ann");
+      CHECK(view.keys[0].used == Tokens::whole(used));
+      CHECK(view.keys[0].previous.value_or(Tokens{}) == Tokens::whole(250 - used));
+      CHECK(alone.acquire(of_key("calls", "ann", 1)).remaining == Tokens::whole(999 - used));
+    }
+  }
+}
+
 }  // namespace brigade::node::upgrade_test

@@ -464,7 +464,7 @@ TEST_CASE("records of a ledger whose sums are wrong are refused") {
 }
 
 TEST_CASE("overrides outlast a limit's block, not its end as a shared one") {
-  for (const ClusterVersion version : {kPackedVersion, kFreshWindowVersion}) {
+  for (const ClusterVersion version : {ClusterVersion{4}, kFreshWindowVersion}) {
     Shard shard;
     shard.apply(RaiseVersion{.version = version});
     shard.configure(limit(1000, 1000));

@@ -3,7 +3,6 @@
 
 #include <doctest/doctest.h>
 
-#include "bucket/window.h"
 #include "tests/node/owner/prepaid_leader.h"
 
 namespace brigade::node::allowances_test {
@@ -25,7 +24,6 @@ KeyHash other(std::uint64_t number) {
 
 // Has enough other keys wait, and returns the entry that opens the allowance.
 SpendAhead opening(Leader& leader) {
-  leader.raise_version();
   for (std::uint64_t i = 0; i < Allowances::kBusy; ++i) {
     leader.wait(i, 1, other(i));
   }
@@ -93,14 +91,6 @@ TEST_SUITE("node/allowances") {
     CHECK(amount(10, 60) == Tokens::whole(1));
     CHECK(amount(100, 86'400) < Tokens::whole(1));
     CHECK(amount(1, 10) < Tokens::whole(1));  // or a crash would take every key's only token
-  }
-
-  TEST_CASE("none is opened before every member knows allowances") {
-    Leader leader(quota());
-    for (std::uint64_t i = 0; i < 100; ++i) {
-      leader.wait(i, 1, other(i));
-    }
-    CHECK(leader.flush().value_or(SpendAhead{}).allowances.empty());
   }
 
   TEST_CASE("it is used once it is applied, and only up to its amount") {
@@ -174,7 +164,6 @@ TEST_SUITE("node/allowances") {
       bucket::LimitSpec spec = hourly();
       spec.rate = Rate::of(Tokens::whole(per_hour), base::seconds(3600));
       Leader leader(spec);
-      leader.raise_version();
       leader.taken(1);
       CHECK(admitted(take(leader, other(1))) == opens);
     }
@@ -182,7 +171,6 @@ TEST_SUITE("node/allowances") {
 
   TEST_CASE("a kept one stays open without use, and writes nothing") {
     Leader leader;
-    leader.raise_version();
     leader.taken(1);
     entries_in(leader, 20);
     CHECK(entries_in(leader, 600) == 0);
@@ -192,7 +180,6 @@ TEST_SUITE("node/allowances") {
 
   TEST_CASE("crashes far apart do not add up, though nothing is asked in between") {
     Leader leader;
-    leader.raise_version();
     for (std::uint64_t crash = 0; crash < 5; ++crash) {
       leader.wait(1, 1, other(crash));
       leader.log();
@@ -203,7 +190,6 @@ TEST_SUITE("node/allowances") {
 
   TEST_CASE("the next leader opens a kept one without a wait") {
     Leader leader;
-    leader.raise_version();
     leader.taken(1);
     for (int term = 0; term < 3; ++term) {
       close(leader);
@@ -218,7 +204,6 @@ TEST_SUITE("node/allowances") {
 
   TEST_CASE("a limit that nobody declared and nobody uses any more is dropped") {
     Leader leader;
-    leader.raise_version();
     bucket::LimitSpec implicit = hourly();
     implicit.name = "throttle";
     HeldRequest held{
@@ -306,26 +291,6 @@ TEST_SUITE("node/allowances") {
     }
     CHECK(count == 20);
     CHECK(leader.store().buckets().keys() == 20);
-  }
-
-  TEST_CASE("what is unlogged when a window begins belongs to the old window") {
-    constexpr std::int64_t kDayMs = 86'400'000;
-    bucket::LimitSpec spec = quota();
-    spec.window = bucket::Window::kDay;
-    spec.set_quota(Tokens::whole(1000));
-    Leader leader(spec);
-    const auto set_clock = [&](std::int64_t wall_ms) {
-      leader.owner().old_quotas().windows().follow(
-          {.read_ms = wall_ms, .read_at = leader.now().slow}, leader.now());
-      leader.log();
-    };
-    set_clock(100 * kDayMs + 1000);
-    open(leader);
-    REQUIRE(admitted(leader.take(4)));
-    set_clock(101 * kDayMs + 1000);
-    CHECK(leader.total() == Tokens::whole(1000));
-    close(leader);
-    CHECK(after_crash(leader) == 1000);
   }
 }
 

@@ -412,7 +412,6 @@ TEST_CASE("bans: a repeated ban grows up to its maximum, until a pause or an unb
                 .lasts = base::seconds(2),
                 .grow = 3,
                 .longest = base::seconds(10)};
-    CHECK(needed_version(Configure{.limits = {spec}}) == kBillingVersion);
     Gate gate({spec});
     const char* const limit = spec.name.c_str();
     const auto next_ms = [&] {
@@ -463,8 +462,6 @@ TEST_CASE("bans: a store keeps them in its records, and a late copy of a reset l
   const ChangeBans ban{.begun = {{.id = id, .key = "bot", .began_ms = 1, .ends_ms = 9}}};
   const Configure reset{
       .keys = {{.act = KeyChange::Act::kReset, .id = id, .key = "bot", .request = {1, 2}}}};
-  CHECK(needed_version(ban) == kCustomersVersion);
-  CHECK(needed_version(Configure{.limits = {banning("api")}}) == kCustomersVersion);
   store.apply(1, ban);
   CHECK(store.bans().all().empty());  // no such limit
   store.apply(2, Configure{.limits = {banning("api")}});

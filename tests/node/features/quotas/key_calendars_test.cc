@@ -23,7 +23,7 @@ class Shard {
     spec.per_key = true;
     spec.window = bucket::Window::kMonth;
     spec.set_quota(Tokens::whole(1000));
-    apply(RaiseVersion{.version = kBillingVersion});
+    apply(RaiseVersion{.version = kCountersVersion});
     apply(Configure{.limits = {spec}, .counted = {"api"}});
     apply(LogCounters{.updates = {{.limit = "api", .windows = {{.number = kJanuary}}}}});
   }

@@ -65,7 +65,9 @@ struct Shard {
   }
   std::size_t spend(std::uint64_t key, std::int64_t amount) {
     SpendAhead command = entry({{.ledger = key_number(key), .amount = Tokens::whole(amount)}});
-    if (store.buckets().usage().lacks_text(kName, key_number(key).key)) {
+    const UsageTables::Table* const table = store.buckets().usage().find(kName);
+    const auto* const known = table != nullptr ? table->keys.find(key_number(key).key) : nullptr;
+    if (table != nullptr && (known == nullptr || known->text.empty())) {
       command.texts.push_back({.id = key_number(key), .text = "key" + std::to_string(key)});
     }
     return apply(command);
@@ -231,16 +233,6 @@ TEST_SUITE("node/usage_tables") {
     CHECK(shard.used(1) == 10);
     CHECK(shard.usage().keys.find(key_number(1).key)->text == "key1");
     CHECK(shard.usage().head.present.recovered);
-  }
-
-  TEST_CASE("texts and corrections wait for the cluster's version") {
-    CHECK(needed_version(SpendAhead{.texts = {{}}}) == kCustomersVersion);
-    CHECK(needed_version(SpendAhead{.corrections = {{}}}) == kCustomersVersion);
-    CHECK(needed_version(StrictBatch{.takes = {{.key_text = "a"}}}) == kCustomersVersion);
-    bucket::LimitSpec spec = daily();
-    CHECK(needed_version(Configure{.limits = {spec}}) < kCustomersVersion);
-    spec.keep_keys = false;
-    CHECK(needed_version(Configure{.limits = {spec}}) == kCustomersVersion);
   }
 }
 

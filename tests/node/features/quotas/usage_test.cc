@@ -10,7 +10,6 @@
 #include <doctest/doctest.h>
 
 #include "tests/node/alone.h"
-#include "tests/node/patterns.h"
 
 namespace brigade::node::usage_test {
 namespace {
@@ -39,16 +38,14 @@ bucket::KeyTerms quota_of(std::int64_t quota) {
 
 class Meter : public Alone {
  public:
-  explicit Meter(std::uint32_t shards = 2, std::uint64_t seed = 0, std::int64_t wall_ms = kNoon,
-                 ClusterVersion version = kNewestVersion)
-      : Alone(Bug::kNone, shards, seed, 0, version) {
+  explicit Meter(std::uint32_t shards = 2, std::uint64_t seed = 0, std::int64_t wall_ms = kNoon)
+      : Alone(Bug::kNone, shards, seed) {
     clock_shows(wall_ms);
   }
   explicit Meter(const bucket::LimitSpec& spec, std::uint32_t shards = 2) : Meter(shards) {
     declare({spec});
   }
 
-  void lists_at(std::int64_t wall_ms) { wall_ms_ = wall_ms; }
   void clock_shows(std::int64_t wall_ms) {
     wall_ms_ = wall_ms;
     node().wall_clock(wall_ms, now());
@@ -282,33 +279,6 @@ TEST_SUITE("node/usage") {
       CHECK(meter.row("ann").quota == Tokens{});
       meter.clock_shows(kNoon + kDayMs);
       CHECK(meter.uses() == Uses{{"ann", {0, 2300}}});
-    }
-  }
-
-  TEST_CASE("a move that begins the window of a table leaves no credit in the last window's use") {
-    for (const int spends : {1, 200}) {  // from a chunk, and from an allowance
-      CAPTURE(spends);
-      const bucket::LimitSpec spec = daily(bucket::Mode::kShared, 10'000);
-      Meter meter(1, 0, kNoon, kCustomersVersion);  // its quotas are buckets
-      meter.declare({spec});
-      meter.pass(base::seconds(2));
-      meter.clock_shows(kNoon + kDayMs);
-      meter.spend("trial-ann", 5);
-      meter.clock_shows(kNoon);  // so the new table is a window behind the limit's own
-      meter.declare({matching(spec, {{"trial-", quota_of(20'000)}})});
-      for (int i = 0; i < spends; ++i) {
-        meter.spend("trial-" + std::to_string(i % 20), 3);
-      }
-      meter.lists_at(kNoon + kDayMs);
-      Uses expected = meter.uses();
-      REQUIRE(expected["trial-0"].second == (spends == 1 ? 3 : 30));
-      meter.spend("trial-ann", 1);
-      meter.spend("trial-0", 2);
-      meter.pass(base::seconds(10));
-      expected["trial-ann"] = {6, 0};
-      expected["trial-0"].first = 2;
-      CHECK(meter.uses() == expected);
-      CHECK(meter.row("trial-0").remaining == Tokens::whole(19'998));
     }
   }
 

@@ -192,7 +192,6 @@ TEST_CASE("a wait lasts until the debt is paid, and by the latest window that wa
 TEST_CASE("what a lower quota left owed is forgotten when the next day begins") {
   Days days;
   days.pass(base::seconds(10));
-  REQUIRE(days.node().version() >= kFreshWindowVersion);
   const auto declare = [&](const Kind& kind, std::int64_t most) {
     bucket::LimitSpec spec = quota(kind);
     spec.charges = false;  // what is charged below zero stays a debt
@@ -285,6 +284,48 @@ TEST_CASE("other windows keep what was spent until they end") {
   }
   days.clock_shows(kMonday + 7 * kDayMs);
   CHECK(days.left(kKinds[0]) == kQuota);
+}
+
+TEST_CASE("a spread limit that gets a window is decided only from counters") {
+  for (const Kind& kind : {kKinds[0], kKinds[2]}) {
+    CAPTURE(kind.limit);
+    Alone alone;
+    alone.node().wall_clock(kMonday, alone.now());
+    alone.declare({limit(kind.limit, 20)});
+    REQUIRE(alone.acquire(of(kind.limit, 1)).admitted());
+    bucket::LimitSpec spec = quota(kind);
+    spec.set_quota(Tokens::whole(10'000));
+    alone.slow_disk(base::milliseconds(10));
+    const Configure change{.limits = {spec}};
+    alone.node().received(NodeId(7), ProposeRequest{.ticket = 1, .command = change}, alone.now());
+    for (Ticket ticket = 1000; ticket < 1600; ++ticket) {
+      (void)alone.node().acquire(of(kind.limit, 1), ticket, alone.now());
+      alone.run(5);
+    }
+    alone.slow_disk({});
+    alone.run(2000);
+
+    const Replica& replica = *alone.node().replicas().at(ShardId(0));
+    const raft::Log& log = replica.core().log();
+    bool has_counters = false;
+    for (raft::Index index = log.first(); index <= log.last(); index = index.next()) {
+      Command command;
+      if (log.at(index).data.empty()) {
+        continue;
+      }
+      REQUIRE(wire::StoreCodec().decode(log.at(index).data.view(), command));
+      if (const auto* const ahead = std::get_if<SpendAhead>(&command)) {
+        CHECK(ahead->spends.empty());  // neither a window nor a chunk
+      } else if (const auto* const batch = std::get_if<StrictBatch>(&command)) {
+        CHECK((has_counters || batch->takes.empty()));
+      } else if (const auto* const configure = std::get_if<Configure>(&command)) {
+        has_counters = has_counters || !configure->counted.empty();
+      }
+    }
+    REQUIRE(has_counters);
+    const auto& table = *replica.store().counters().counting(kind.limit);
+    CHECK(table.stored(KeySpace(kind.limit).hash({})).used > Tokens::whole(100));
+  }
 }
 
 }  // namespace brigade::node::windows_test

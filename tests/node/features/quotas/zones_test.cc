@@ -32,7 +32,6 @@ class Quotas : public Alone {
  public:
   explicit Quotas(std::int64_t wall_ms) {
     pass(base::seconds(10));
-    REQUIRE(node().version() >= kCustomersVersion);
     clock_shows(wall_ms);
   }
 
@@ -185,17 +184,6 @@ TEST_CASE("a program that lacks a limit's zone keeps its name, and goes by UTC")
   quotas.spend(kQuota);
   CHECK(quotas.left_at(utc(2026, 7, 1, 23)) == 0);
   CHECK(quotas.left_at(utc(2026, 7, 2, 0)) == kQuota);
-}
-
-TEST_CASE("a zone or a start day needs the cluster version that stores it") {
-  bucket::LimitSpec limit = owned_limit("one", 1);
-  limit.window = Window::kMonth;
-  const auto needed = [&] { return needed_version(Configure{.stamp = {}, .limits = {limit}}); };
-  CHECK(needed() < kCustomersVersion);
-  limit.window_start = {.zone = "Asia/Tokyo"};
-  CHECK(needed() == kCustomersVersion);
-  limit.window_start = {.zone = {}, .day = 15};
-  CHECK(needed() == kCustomersVersion);
 }
 
 }  // namespace brigade::node::zones_test

@@ -25,7 +25,7 @@ struct Shard {
   std::uint64_t index = 0;
 
   explicit Shard(const bucket::LimitSpec& spec) {
-    store.apply(++index, RaiseVersion{.version = kSlidingVersion});
+    store.apply(++index, RaiseVersion{.version = kOldestVersion});
     store.apply(++index, Configure{.stamp = {}, .limits = {spec}, .dropped = {}});
   }
   StrictAnswer take(std::uint64_t key, std::int64_t cost, std::int64_t at_ms) {

@@ -24,7 +24,10 @@ bucket::LimitSpec jobs(const char* name) {
 
 // An owner whose marks are committed at once.
 struct Shard {
-  Shard() { store.apply(++index, Configure{.limits = {jobs("a"), jobs("b")}}); }
+  Shard() {
+    store.apply(++index, RaiseVersion{.version = kNewestVersion});
+    store.apply(++index, Configure{.limits = {jobs("a"), jobs("b")}});
+  }
 
   // Returns false if there is no room for the key.
   bool take(const std::string& limit, std::uint64_t number) {
