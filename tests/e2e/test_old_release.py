@@ -1,12 +1,13 @@
 """What users of old releases rely on: retired settings, node overrides and transfers of slow limits, and advice on upgrading."""
 
+import contextlib
 import json
 import pathlib
 import socket
 
 from lib.decisions import decided
 from lib.frames import greeting
-from lib.nodes import HOST, PATIENCE, Node, until
+from lib.nodes import HOST, PATIENCE, Node, free_ports, running, until
 
 EXCHANGE, REFUSAL = 3, 2  # a connection's purpose, and a kind of frame
 ADVICE = "Stop all nodes, then start the new program on each"
@@ -51,12 +52,28 @@ def test_a_transfer_spreads_a_limit(shared_nodes: list[Node]) -> None:
     assert is_spread(node, "moved")
 
 
-def test_a_peer_of_version_13_is_refused_with_advice_and_the_node_goes_on(shared_nodes: list[Node]) -> None:
-    node = shared_nodes[0]
-    declare(node, "name: served, mode: strict, rate: 1000/h")
-    with socket.create_connection((HOST, node.ports["peer"]), PATIENCE) as peer, peer.makefile("rb") as answers:
+def refusal_of_version_13(node: Node) -> str:
+    """Empty until the node listens."""
+    with contextlib.suppress(ConnectionRefusedError), socket.create_connection((HOST, node.ports["peer"]), PATIENCE) as peer:
         peer.sendall(greeting(EXCHANGE, None, 1, b"old", newest=13))
-        answer = answers.read()
-    assert answer[4] == REFUSAL and ADVICE.encode() in answer, answer
-    until(lambda: any("[warning]" in line and ADVICE in line for line in pathlib.Path(node.log).read_text().splitlines()), "the node warns")
-    assert decided(node, {"limit": "served", "id": "after"})[0] == 200
+        with peer.makefile("rb") as answers:
+            answer = answers.read()
+        assert answer[4] == REFUSAL, answer
+        return answer.decode(errors="replace")
+    return ""
+
+
+def test_a_peer_of_version_13_is_refused_with_advice_and_the_node_goes_on(tmp_path: pathlib.Path) -> None:
+    """Once the cluster has a higher version, stopping all nodes would not help."""
+    ports = free_ports(6)
+    node, other = (Node(tmp_path, f"n{i}", f"{HOST}:{ports[0]},{HOST}:{ports[1]}", ports[i::2], "--shards", "1") for i in range(2))
+    node.start()
+    with node.process, contextlib.ExitStack() as stack:
+        stack.callback(node.process.kill)
+        assert ADVICE in until(lambda: refusal_of_version_13(node), "the node listens")
+        until(lambda: any("[warning]" in line and ADVICE in line for line in node.said().splitlines()), "the node warns")
+        with running([other]):
+            node.await_ready()
+            declare(node, "name: served, mode: strict, rate: 1000/h")
+            assert "the program of old is too old" in refusal_of_version_13(node)
+            assert decided(node, {"limit": "served", "id": "after"})[0] == 200
