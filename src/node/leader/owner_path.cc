@@ -34,8 +34,8 @@ namespace brigade::node {
 namespace {
 
 Wait wait_for_log(const OwnerRequest& request) {
-  const bool is_quota =
-      request.found.table != nullptr || request.found.engine == Engine::kStrictOldQuota;
+  const bucket::LimitSpec* const spec = request.spec();
+  const bool is_quota = request.found.table != nullptr || (spec != nullptr && spec->has_windows());
   return is_quota ? Wait::kCounters : Wait::kLog;
 }
 

@@ -223,8 +223,8 @@ bool OwnedBuckets::decide_here(const KeyRequest& take, Found found, Instant now,
     reply.retry_after = base::Duration::max();
     return answer(Verdict::kRefused);
   }
-  if (awaiting_shares_.contains(take.limit.text) || spec->has_windows()) {
-    COVERED("a limit waits until its shares are back, and a quota for its counters");
+  if (awaiting_shares_.contains(take.limit.text)) {
+    COVERED("a limit of few tokens waits until its parts are back");
     return answer(Verdict::kNoRights);
   }
   if (kind == bucket::LimitKind::kInMemory && table == nullptr) {
@@ -253,8 +253,8 @@ bool OwnedBuckets::decide_here(const KeyRequest& take, Found found, Instant now,
       break;
     case bucket::LimitKind::kPrepaid:
       cut_ahead(one.limit, one.key, now);
-      if (!ahead_.decide(one, *spec, now, reply)) {
-        return false;
+      if (spec->has_windows() || !ahead_.decide(one, *spec, now, reply)) {
+        return false;  // a quota that gets here waits for its counters (protocol 6.18)
       }
       break;
     case bucket::LimitKind::kOnlySlots:

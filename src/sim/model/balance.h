@@ -111,10 +111,6 @@ class Balance {
   [[nodiscard]] double fastest_rate() const { return std::max(0.0, rate_.most); }
   // Tokens of a spread limit may be on loan, or on their way between nodes.
   [[nodiscard]] bool shares_move() const { return conditions_->now < shares_moved_at_ + 1; }
-  // A quota that was spread decides when it has counters, which wait for its shares (6.18).
-  [[nodiscard]] bool awaits_counters() const {
-    return terms_.quota && conditions_->now < unspread_at_ + 1;
-  }
   // A request from then may have been counted by a quota that the limit has lost since.
   [[nodiscard]] bool may_have_counted(double asked) const { return asked <= uncounted_at_; }
   // The next expiry may wait until the key's in-memory bucket has refilled after a crash.

@@ -35,9 +35,8 @@ double spent_by(const auto& all) {
 // A key may be of a limit that had shares, and those wait for the lease of a transfer.
 bool awaits_counters(const Balance& balance, const Conditions& conditions, double changed_at,
                      double change_spreads) {
-  return balance.awaits_counters() ||
-         (balance.terms().quota && changed_at > conditions.transferred_at &&
-          conditions.now < conditions.transferred_at + kTransferLasts + change_spreads);
+  return balance.terms().quota && changed_at > conditions.transferred_at &&
+         conditions.now < conditions.transferred_at + kTransferLasts + change_spreads;
 }
 
 // Whether a refund is under way.
