@@ -1,6 +1,6 @@
 #include "bucket/simple_fields.h"
 
-#include <map>
+#include <set>
 #include <string>
 #include <variant>
 
@@ -13,9 +13,8 @@
 namespace brigade::api::simple_fields_test {
 
 TEST_CASE("each simple field is read, written, and held back until its cluster version") {
-  const std::map<std::string, node::ClusterVersion> released{{"max_keys", 0},   {"shadow", 0},
-                                                             {"keep_keys", 9},  {"overage", 10},
-                                                             {"count_all", 10}, {"regional", 10}};
+  const std::set<std::string> released{"max_keys",  "shadow",   "keep_keys", "overage",
+                                       "count_all", "regional", "protect",   "client_reset"};
   const std::string quota = "limits: [{name: a, per: key, window: day, burst: 5";
   const auto plain = read_limits(quota + "}]", "file");
   REQUIRE(plain);
@@ -34,8 +33,8 @@ TEST_CASE("each simple field is read, written, and held back until its cluster v
     const auto again = read_limits(limits_json(*limits), "json");
     REQUIRE(again);
     CHECK((*again == *limits));
-    CHECK(node::needed_version(node::Configure{.limits = *limits}) >= field.version);
-    CHECK((released.contains(name) ? field.version == released.at(name) : field.version > 10));
+    CHECK(node::needed_version(node::Configure{.limits = *limits}) ==
+          (released.contains(name) ? node::kOldestVersion : node::kNewestVersion));
   }
 }
 
