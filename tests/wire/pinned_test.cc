@@ -38,11 +38,11 @@ constexpr std::array<std::uint64_t, 18> kCommands{
     6170239201729215909U,   // StrictBatch
     16420106736926620248U,  // SetOverride
     9397130507566348587U,   // ClearOverride
-    3937730387883293242U,   // Handover
+    12511222426665887916U,  // Handover
     8559808986481509504U,   // CancelHandover
     459236075678446051U,    // RemoveNode
     395568814518029694U,    // SpendAhead
-    6084220487922407972U,   // RaiseVersion
+    13822753195723845751U,  // RaiseVersion
     5886620117489992039U,   // CheckState
     16384398886072302090U,  // StateChecked
     2827224637177658639U,   // MarkSlots
@@ -84,14 +84,14 @@ constexpr std::array<std::uint64_t, 51> kMessages{
     14257526156055647890U,  // ShrunkNotice
     11079835077394557850U,  // LeaseRequest
     13846697379202387686U,  // LeaseReply
-    17668689748841795914U,  // DecisionRequests
+    10198062776379844808U,  // DecisionRequests
     9096294537944016886U,   // DecisionReplies
-    2348287433031410644U,   // ProposeRequest
+    11840601967918987845U,  // ProposeRequest
     10838362933983120524U,  // ProposeReply
     14073997648783580514U,  // TransferRequest
     8782160568945710648U,   // TransferReply
     17464958563921681070U,  // SurveyRequest
-    5332355966876672868U,   // SurveyReply
+    9622399588283036007U,   // SurveyReply
     50066641168889973U,     // ReplicaGone
     14313447198215912095U,  // SnapshotPart
     18243687866992169539U,  // SnapshotHave
@@ -110,9 +110,9 @@ constexpr std::array<std::uint64_t, 51> kMessages{
     4352373629925499990U,   // AdaptReports
     4124126637989255208U,   // AdaptNotices
     9993535957252083062U,   // BackupRequest
-    2229594531049101982U,   // BackupReply
+    2941334061208924336U,   // BackupReply
     15462920087915738276U,  // UsageRequest
-    8578685534375589733U,   // UsageReply
+    3699163063553683074U,   // UsageReply
     10152058466425776122U,  // SlotRenewRequest
     10289109422040559096U,  // SlotRenewed
     8678908347639069495U,   // AdvanceRecall
@@ -228,7 +228,7 @@ TEST_SUITE("wire/pinned") {
     CHECK(hash_of<gossip::InitialCluster>(decode_initial_cluster) == 12019865315061911896U);
     CHECK(hash_of<gossip::Vote>(decode_vote) == 4006705658039948651U);
     CHECK(hash_of<gossip::Ballot>(decode_ballot) == 8254326230421419855U);
-    CHECK(hash_of<node::MemberMeta>(decode_meta) == 2330655425053443742U);
+    CHECK(hash_of<node::MemberMeta>(decode_meta) == 1183804744575470096U);
     CHECK(hash_of<node::NodeDigest>(decode_digest) == 8936078560489226903U);
   }
 }

@@ -332,7 +332,7 @@ TEST_CASE("the status has exactly the promised shape") {
         R"("sync_ms":0.0,"clock_offset_ms":0,)"
         R"("server":{"cpu":0.0,"memory":0.0,"network":0.0,"stalls":0.0},"why_pressed":null,)"
         R"("server_request_ms":null},)"
-        R"("draining":false,"id":"000000000000","votes":0,"version":null,"cluster_version":1,)"
+        R"("draining":false,"id":"000000000000","votes":0,"version":null,"cluster_version":14,)"
         R"("guest":false,)"
         R"("troubles":[]}]},)"
         R"("shards":[{"id":3,"leader":"n1","term":7,"leader_since_s":0.0,"voters":["n1"],)"
