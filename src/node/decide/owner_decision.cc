@@ -12,7 +12,8 @@ namespace {
 constexpr Duration kRoomForKeys = base::seconds(1);
 
 // Duration::max(): no wait helps.
-Duration wait_after(const DecisionTerms& terms, const DecisionReply& reply, base::Drift drift) {
+Duration wait_after(const Decision& out, const DecisionTerms& terms, const DecisionReply& reply,
+                    base::Drift drift) {
   if (reply.banned_for > Duration::zero() && reply.retry_after == reply.banned_for) {
     return reply.banned_for;  // by the wall clock, which needs no allowance for drift
   }
@@ -22,7 +23,11 @@ Duration wait_after(const DecisionTerms& terms, const DecisionReply& reply, base
         terms.source == Source::kStrict || reply.retry_after == Duration::max();
     return wait_to_tell(as_declared ? reply.retry_after : drift.derate(reply.retry_after), drift);
   }
-  return reply.retry_after;
+  // An owner names no time for the late try of a call that has ended, but another call may fit.
+  const Tokens needed =
+      (terms.charge ? Tokens{} : terms.cost) + out.burst.scaled(terms.reserved, bucket::kOne);
+  const bool fits = out.rate > base::Rate{} && needed <= out.burst;
+  return reply.retry_after == Duration::max() && fits ? out.window_left : reply.retry_after;
 }
 
 void tell_slots(Decision& out, const SlotAnswer& slots) {
@@ -113,7 +118,7 @@ void fill_decision(Decision& out, const DecisionTerms& terms, const DecisionRepl
   out.reason = reply.reason;
   out.ban_left = reply.banned_for;
   out.has_place = reply.has_place;
-  const Duration wait = refused ? wait_after(terms, reply, drift) : Duration::zero();
+  const Duration wait = refused ? wait_after(out, terms, reply, drift) : Duration::zero();
   // A quota counts the charge of a blocked key, and says so by a wait of zero.
   const bool counted =
       terms.charge && refused && out.rate == base::Rate{} && reply.retry_after == Duration::zero();
@@ -127,7 +132,7 @@ void fill_decision(Decision& out, const DecisionTerms& terms, const DecisionRepl
     out.overdraft = reply.overdraft;
   }
   out.retry_after = reply.verdict == Verdict::kTooManyKeys
-                        ? std::max(kRoomForKeys, wait_after(terms, reply, drift))
+                        ? std::max(kRoomForKeys, wait_after(out, terms, reply, drift))
                         : wait;
   if (terms.calendar.window != bucket::Window::kNone && wait > reply.banned_for &&
       reply.slots.allowed == 0) {
