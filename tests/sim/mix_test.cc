@@ -52,7 +52,7 @@ std::set<std::string> fields_of(const bucket::LimitSpec& spec, bool all) {
 TEST_CASE("the seeds draw every feature, and every field of a limit") {
   std::set<std::string> fields = fields_of({}, true);
   mix::Features features(mix::feature_names().begin(), mix::feature_names().end());
-  for (std::uint64_t seed = 1; seed <= 200; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 400; ++seed) {  // those that the next test plays
     const mix::Drawn drawn = mix::draw(seed);
     std::erase_if(features, [&](const std::string& one) { return drawn.features.contains(one); });
     for (const mix::Step& step : drawn.story) {
