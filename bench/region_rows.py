@@ -15,7 +15,8 @@ ONE_WAY_MS = 50
 CUSTOMERS = 30  # in each region
 EVERY_S = 2
 SECONDS = 60
-LIMITS: dict[str, dict[str, str | int]] = {"100/m": {"rate": "100/m", "burst": 100}, "a monthly quota": {"window": "month", "burst": 100_000}}
+LIMITS: dict[str, dict[str, str | int]] = {"100/m": {"rate": "100/m", "burst": 100},
+                                          "a monthly quota": {"mode": "shared", "window": "month", "burst": 100_000}}
 
 
 def far_nodes(bench: Bench) -> list[Node]:

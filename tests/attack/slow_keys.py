@@ -33,7 +33,7 @@ class SlowLimit:
 # The bursts are large enough for an allowance of several tokens, and small enough to be spent in seconds.
 LIMITS = [SlowLimit("minute-keys", "rate: 100/m", Fraction(100, 60), 100),
           SlowLimit("hour-keys", "rate: 1000/h", Fraction(1000, 3600), 100),
-          SlowLimit("day-keys", "window: day", Fraction(0), 400)]
+          SlowLimit("day-keys", "mode: shared, window: day", Fraction(0), 400)]
 DECLARATIONS = [limit.declaration() for limit in LIMITS]
 
 

@@ -36,7 +36,7 @@ STORED_LIMITS = [
     f"name: debts, per: key, {SLOW}, overdraft: charge",
     f"name: plans, per: key, {SLOW}, keys: {{acme: {{rate: 1/365d, burst: 400}}, crawler: {{rate: 0}}}}",
     f"name: lowered, per: key, {SLOW}",
-    "name: monthly, per: key, window: month, burst: 1000",
+    "name: monthly, per: key, mode: shared, window: month, burst: 1000",
     "name: yearly, mode: strict, window: year, burst: 1000",
     (f"name: tiers, per: key, {SLOW}, plans: {{gold: {{rate: 1/365d, burst: 5000}}, free: {{rate: 1/365d, burst: 200}}}},"
      " keys: {acme: gold}, match: [{range: 10.0.0.0/8, exempt: true}, {range: '2001:db8::/32', rate: 0},"
@@ -45,14 +45,14 @@ STORED_LIMITS = [
     f"name: logins, per: key, {SLOW}, ban: {{after: 1, within: 1m, for: 3650d}}",
     # Its midnight is that of UTC all year.
     "name: billed, per: key, mode: strict, window: month, time_zone: Atlantic/Reykjavik, burst: 1000",
-    "name: anniversary, per: key, window: month, time_zone: Asia/Tokyo, starts_on: 15, keep_keys: false, burst: 1000",
+    "name: anniversary, per: key, mode: shared, window: month, time_zone: Asia/Tokyo, starts_on: 15, keep_keys: false, burst: 1000",
     "name: slots, per: key, in_flight: 20, hold: 1s, keys: {acme: {in_flight: 40}}",
     "name: adapting, in_flight: 50, hold: 1s, adapt: {min: 2, latency: 50ms}",
     "name: adapting-rate, rate: 100/s, burst: 100, adapt: {min: 5/s, watch: db}",
     ("name: sold, per: key, mode: strict, window: month, burst: 1000, overage: 200, notify_at: [50%, 100%], count_all: true,"
      " plans: {gold: {burst: 5000, overage: 0}}, keys: {staff: {exempt: true}, tokyo: {starts_on: 20, time_zone: Asia/Tokyo}}"),
     "name: hourly, per: key, mode: strict, window: hour, burst: 1000",
-    "name: quarterly, per: key, window: quarter, burst: 1000",
+    "name: quarterly, per: key, mode: shared, window: quarter, burst: 1000",
     f"name: regional, per: key, regional: true, {SLOW}",
     f"name: growing, per: key, {SLOW}, ban: {{after: 1, within: 1m, for: 30m, grow: 4, max: 30d}}",
     "name: jobs, per: key, in_flight: 1, hold: 10m",
@@ -61,7 +61,7 @@ STORED_LIMITS = [
      " plans: {basic: {burst: 2000}, pro: {burst: 6000}}"),
     "name: servers, rate: 100/s, burst: 100, adapt: {per: node, min: 5/s, latency: 50ms, watch: db}",
     f"name: partner, {SLOW}, max_pause: 24h",
-    "name: waited, per: key, window: month, burst: 1000, max_pause: 24h, queue: {max_wait: 5s}",
+    "name: waited, per: key, mode: shared, window: month, burst: 1000, max_pause: 24h, queue: {max_wait: 5s}",
     "name: rateless, adapt: {per: node, min: 5/s}, priorities: {low: 0.5}",
     "name: no-burst, per: key, rate: 10/365d, plans: {gold: {rate: 50/365d}}, keys: {acme: gold}",
     f"name: forgiving, per: key, {SLOW}, client_reset: true, ban: {{after: 1, within: 1m, for: 3650d}}",

@@ -48,7 +48,7 @@ SURFACE_LIMITS = [
     "name: exact, mode: strict, rate: 100/s, burst: 100",
     "name: trial, rate: 100/s, burst: 100, shadow: true",
     "name: debts, per: key, rate: 1/h, burst: 100, overdraft: charge",
-    "name: quota, per: key, window: month, burst: 100, keys: {acme: {rate: 1/s, burst: 5}}",
+    "name: quota, per: key, mode: shared, window: month, burst: 100, keys: {acme: {rate: 1/s, burst: 5}}",
     ("name: tiers, per: key, rate: 1/h, burst: 10, plans: {gold: {rate: 1/h, burst: 50}}, keys: {acme: gold},"
      " match: [{prefix: trial-, plan: gold}, {range: 10.0.0.0/8, exempt: true}], ban: {after: 1, within: 1m, for: 1h}"),
     "name: billed, per: key, mode: strict, window: month, time_zone: Europe/Berlin, starts_on: 15, burst: 100",

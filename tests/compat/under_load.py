@@ -19,7 +19,8 @@ from three_nodes import NODES, RECORDING_HOST, Cluster, Trouble, cluster_of, lim
 BURST = 1000
 CRASH = 55  # what a crash may cost a key of a limit that is not strict (protocol 6.3)
 LIMITS = {"untouched": "mode: strict, window: year",  # its first request, which begins a window, is one of the last
-          "strict": "mode: strict, rate: 1/365d", "billed": "mode: strict, window: month", "quota": "window: month", "slow": "rate: 1/365d"}
+          "strict": "mode: strict, rate: 1/365d", "billed": "mode: strict, window: month",
+          "quota": "mode: shared, window: month", "slow": "rate: 1/365d"}
 KEYS = [f"k{i}" for i in range(6)]
 HALT = 0.1  # seconds; three of them are well below an election timeout
 

@@ -13,7 +13,7 @@ from lib.nodes import Redis, ask, cluster, until, wall_time
 
 QUOTA = "per: key, window: month, burst: 1000, plans: {paid: {burst: 5000}}, keys: {ann: {starts_on: 17, time_zone: Asia/Tokyo}}"
 LIMITS = f"""limits:
-  - {{name: calls, {QUOTA}}}
+  - {{name: calls, {QUOTA}, mode: shared}}
   - {{name: exact, {QUOTA}, mode: strict}}
   - {{name: rate, per: key, rate: 1/m, burst: 5, plans: {{paid: {{rate: 9/m, burst: 9}}}}}}
 """

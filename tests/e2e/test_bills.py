@@ -19,7 +19,7 @@ from lib.shifted_clock import ShiftedClock, can_shift
 
 QUOTA = {"per": "key", "window": "month", "burst": 1000, "overage": 500, "notify_at": ["80%", "100%"],
          "plans": {"free": {"burst": 100, "overage": 0}, "business": {"burst": 10_000, "overage": 0}}}
-MODES = {"strict": {"mode": "strict"}, "plain": {}}
+MODES = {"strict": {"mode": "strict"}, "plain": {"mode": "shared"}}
 PACE = {"name": "pace", "per": "key", "rate": "1/d", "burst": 2}
 LIMITS = json.dumps({"limits": [PACE, *({"name": name, **QUOTA, **mode, "overdraft": "charge"} for name, mode in MODES.items())]})
 NAMES = (f"name{number}" for number in itertools.count())

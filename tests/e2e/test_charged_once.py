@@ -20,7 +20,7 @@ BURST = 1000
 COST = 100  # far more than a limit refills during a test
 LIMITS = f"""limits:
   - {{name: once-slow, per: key, rate: 1/d, burst: {BURST}}}
-  - {{name: once-quota, per: key, window: year, burst: {BURST}}}
+  - {{name: once-quota, per: key, mode: shared, window: year, burst: {BURST}}}
   - {{name: once-strict, per: key, mode: strict, rate: 1/d, burst: {BURST}}}
   - {{name: once-bill, per: key, mode: strict, window: year, burst: {BURST}, overdraft: charge}}
   - {{name: once-charged, per: key, rate: 1/d, burst: {BURST}, overdraft: charge}}

@@ -12,7 +12,8 @@ from lib.decisions import decided
 from lib.nodes import ask, cluster
 
 LIMITS = """limits:
-  - {name: calls, per: key, window: quarter, burst: 1000, overage: 100, plans: {capped: {burst: 1000, overage: 0}}, keys: {bob: capped}}
+  - {name: calls, per: key, window: quarter, burst: 1000, overage: 100, plans: {capped: {burst: 1000, overage: 0}}, keys: {bob: capped},
+     mode: shared}
   - {name: exact, per: key, window: quarter, burst: 1000, overage: 100, plans: {capped: {burst: 1000, overage: 0}}, keys: {bob: capped},
      mode: strict}
   - {name: whole, window: year, burst: 10}

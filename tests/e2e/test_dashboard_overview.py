@@ -15,7 +15,7 @@ from test_waiting_views import waiters
 
 MARKUP = '<img src=x onerror="alert(1)">' + "x" * 100
 LIMITS = """limits:
-  - {name: calls, per: key, window: year, burst: 1000, keys: {acme: {burst: 100000}}}
+  - {name: calls, per: key, mode: shared, window: year, burst: 1000, keys: {acme: {burst: 100000}}}
   - {name: exports, per: key, window: year, burst: 10, overage: 2, mode: strict}
   - {name: whole, window: year, burst: 200, mode: strict}
 """

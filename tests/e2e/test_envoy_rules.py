@@ -16,6 +16,7 @@ from lib.nodes import HOST, PATIENCE, Node, cluster, free_ports, running, until
 RULES = """domain: d
 descriptors:
   - {key: user, rate_limit: {unit: day, requests_per_unit: 5}}
+  - {key: guest, rate_limit: {unit: day, requests_per_unit: 5}, metadata: {brigade: {mode: shared}}}
   - key: team
     rate_limit: {unit: hour, requests_per_unit: 1000}
     metadata:
@@ -55,6 +56,15 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
     with cluster(1, "--envoy", f"{HOST}:0", "--envoy-config", rules) as (started,):
         until(lambda: daily_quota(started) and call(started, "team", "probe", hitsAddend=0), "the rules hold")
         yield started
+
+
+@pytest.mark.parametrize(("rule", "mode", "kind"), [("user", "strict", "strict"), ("guest", "shared", "slow")])
+def test_a_daily_rule_is_strict_unless_it_says_shared(node: Node, rule: str, mode: str, kind: str) -> None:
+    until(lambda: call(node, rule, "probe", hitsAddend=0), "the rule holds")
+    assert node.get(f"/v1/limits/envoy%2Fd%2F{rule}")["mode"] == mode
+    assert [call(node, rule, "daily")["overallCode"] for _ in range(6)] == ["OK"] * 5 + ["OVER_LIMIT"]
+    explained = node.get(f"/v1/explain/envoy%2Fd%2F{rule}?key=daily")
+    assert (explained["kind"], explained["use"]["used"]) == (kind, 5)
 
 
 def test_refused_checks_are_listed_explained_and_banned(node: Node) -> None:

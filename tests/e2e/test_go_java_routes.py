@@ -18,7 +18,7 @@ __all__ = ["site"]  # a fixture
 LIMITS = """limits:
   - {name: pace, per: key, rate: 1000/m, burst: 1000}
   - {name: calls, per: key, window: year, burst: 1000, mode: strict}
-  - {name: plain, per: key, window: year, burst: 1000}
+  - {name: plain, per: key, mode: shared, window: year, burst: 1000}
   - {name: export, per: key, rate: 1/d, burst: 2}
   - {name: server, adapt: {per: node, min: 1000/s, watch: app}}
 """

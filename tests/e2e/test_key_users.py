@@ -51,7 +51,7 @@ def test_the_reservations_of_a_user_with_keys_have_no_plain_hash_and_settle(tmp_
     users = tmp_path / "users.yaml"
     users.write_text("anonymous: [operate]\nusers:\n")
     token = subprocess.run([BRIGADE, "user", "new", "eu", users, "--may", "decide"], capture_output=True, text=True, check=True).stdout.strip()
-    limits = "limits: [{name: strict, per: key, window: year, burst: 1000, mode: strict}, {name: quota, per: key, window: year, burst: 1000}]"
+    limits = "limits: [{name: strict, per: key, window: year, burst: 1000, mode: strict}, {name: quota, per: key, mode: shared, window: year, burst: 1000}]"
     with cluster(3, "--users", str(users), "--shards", "2") as nodes:
         if not has_one_owner:
             nodes[0].cli("restore", OLD_BACKUP)

@@ -19,7 +19,7 @@ LIMITS = """limits:
   - {name: pace, per: key, rate: 1000/s, burst: 20, queue: {max_wait: 10m}}
   - {name: fifth, per: key, rate: 200/s, burst: 20, queue: {max_wait: 10m}}
   - {name: slow, per: key, rate: 60/m, burst: 1, queue: {max_wait: 10m}}
-  - {name: bill, per: key, window: year, burst: 1000, queue: {max_wait: 1h}, max_pause: 10m}
+  - {name: bill, per: key, mode: shared, window: year, burst: 1000, queue: {max_wait: 1h}, max_pause: 10m}
 """
 
 

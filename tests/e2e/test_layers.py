@@ -10,8 +10,8 @@ from lib.nodes import PATIENCE, cluster, until
 from lib.old_backup import OLD_BACKUP
 
 
-def declare(node: Any, name: str, more: str = "") -> tuple[int, str, str]:
-    limit = f"{{name: {name}, per: key, window: month, burst: 100, in_flight: 2, {more}}}"
+def declare(node: Any, name: str, more: str = "", slots: str = "in_flight: 2, ") -> tuple[int, str, str]:
+    limit = f"{{name: {name}, per: key, window: month, burst: 100, {slots}{more}}}"
     code, said, warning = node.run("limit", "apply", "-", stdin=f"limits: [{limit}]")
     return code, said, warning
 
@@ -103,8 +103,8 @@ def test_override_commands_leave_the_plan_and_the_block(shared_nodes: Any) -> No
 
 def test_a_quota_is_never_shown_as_a_rate(shared_nodes: Any) -> None:
     node, limit = shared_nodes[0], "layers-quota"
-    declare(node, limit)
-    _, said, warning = declare(node, limit, "keys: {bob: {burst: 300}}")
+    declare(node, limit, slots="")
+    _, said, warning = declare(node, limit, "keys: {bob: {burst: 300}}", slots="")
     override(node, "set", limit, "--burst 1500")
     texts = [node.cli(*words.split()) for words in ("override list", "events", f"limit get {limit}", f"explain {limit} --key acme")]
     assert not warning and not [text for text in (said, *texts) if "/30d" in text]

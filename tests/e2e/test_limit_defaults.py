@@ -1,10 +1,12 @@
 """What a limit may leave out, and the warning for a field without effect."""
 
+import itertools
 import json
+import signal
 from pathlib import Path
 
 import pytest
-from lib.decisions import decided
+from lib.decisions import decided, peek
 from lib.nodes import Node, cluster, until
 
 
@@ -44,6 +46,52 @@ def test_a_limit_is_in_memory_only_from_one_a_second(shared_nodes: list[Node], f
     name = "kind-" + "".join(filter(str.isalnum, fields))
     declare(shared_nodes[0], name, f"per: key, {fields}")
     assert kind_of(shared_nodes[0], name) == kind
+
+
+@pytest.mark.parametrize(("fields", "mode", "kind"), [
+    ("", "strict", "strict"), (", mode: strict", "strict", "strict"), (", mode: shared", "shared", "slow")])
+def test_a_quota_is_strict_unless_it_says_shared(shared_nodes: list[Node], fields: str, mode: str, kind: str) -> None:
+    node, name = shared_nodes[0], "quota-of" + "".join(filter(str.isalnum, fields))
+    assert "warning" not in declare(node, name, f"per: key, window: month, burst: 1000{fields}")
+    assert (node.get(f"/v1/limits/{name}")["mode"], kind_of(node, name)) == (mode, kind)
+
+    printed = node.cli("limit", "get", name)
+    assert ("mode: shared" in printed) == (mode == "shared") and "mode: strict" not in printed
+    for text in (printed, node.cli("limit", "get", name, "--json")):
+        assert node.cli("limit", "apply", "-", "--diff", stdin=text) == "nothing to change\n"
+
+
+@pytest.mark.parametrize("fields", ["regional: true", "in_flight: 2", "keep_keys: false, match: [{prefix: a, burst: 5}]"])
+def test_a_quota_that_cannot_be_strict_stays_shared_with_a_warning(shared_nodes: list[Node], fields: str) -> None:
+    node, name = shared_nodes[0], "inexact-" + "".join(filter(str.isalnum, fields))
+    code, _, warned = node.run("limit", "apply", "-", stdin=f"limits: [{{name: {name}, per: key, window: month, burst: 1000, {fields}}}]")
+    assert code == 0 and f"{name}: this quota cannot be strict" in warned, warned
+    assert node.get(f"/v1/limits/{name}")["mode"] == "shared"
+    assert node.cli("limit", "apply", "-", "--diff", stdin=node.cli("limit", "get", name)) == "nothing to change\n"
+
+
+def test_a_crash_takes_no_quota_and_leaves_the_bill_exact() -> None:
+    quota, rounds, keys = 100_000, 8, [f"customer-{number}" for number in range(24)]
+
+    def serve_each() -> None:
+        for key in keys:
+            assert decided(survivor, {"limit": "calls", "key": key, "id": next(ids)})[0] == 200
+
+    ids = map(str, itertools.count())
+    with cluster(3, "--shards", "3", limits=f"limits: [{{name: calls, per: key, window: month, burst: {quota}}}]") as nodes:
+        survivor = nodes[0]
+        for _ in range(rounds):
+            serve_each()
+        leaders = [shard["leader"] for shard in survivor.get("/v1/shards")["shards"]]
+        survivor, _, victim = sorted(nodes, key=lambda node: leaders.count(node.name))
+        serve_each()
+        victim.end(signal.SIGKILL)
+        serve_each()
+
+        assert {peek(survivor, "calls", f"unused-{number}")[1] for number in range(48)} == {quota}
+        bill = json.loads(until(lambda: (done := survivor.run("usage", "calls", "--json"))[0] == 0 and done[1], "all shards answer"))
+        assert bill["exact"], bill
+        assert {one["key"]: (one["used"], one["remaining"]) for one in bill["keys"]} == dict.fromkeys(keys, (rounds + 2, quota - rounds - 2))
 
 
 OLD_LIMITS = """limits:

@@ -17,7 +17,7 @@ from lib.nodes import HOST, PATIENCE, Node, ask, cluster, until
 LIMITS = """limits:
   - {name: pace, per: key, rate: 1/h, burst: 1}
   - {name: slow, per: key, rate: 1/d, burst: 10}
-  - {name: calls, per: key, window: year, burst: 1000}
+  - {name: calls, per: key, mode: shared, window: year, burst: 1000}
   - {name: exact, per: key, window: year, burst: 1000, mode: strict}
   - {name: business, per: key, window: year, burst: 1000, overage: 500, mode: strict}
   - {name: busy, per: key, window: year, burst: 1000, in_flight: 1}

@@ -30,7 +30,7 @@ HOLD_S = 1
 SIGN_IN_S = 0.3  # of /slow. With X-Slow, the key of the route's limit takes as long.
 LIMITS = f"""limits:
   - {{name: outer, per: key, rate: 1/d, burst: 100, mode: strict}}
-  - {{name: outer-quota, per: key, window: year, burst: 100}}
+  - {{name: outer-quota, per: key, mode: shared, window: year, burst: 100}}
   - {{name: outer-bill, per: key, window: year, burst: 100, mode: strict}}
   - {{name: outer-slot, per: key, in_flight: 1, hold: {HOLD_S}s}}
   - {{name: inner, per: key, rate: 1/d, burst: 100}}

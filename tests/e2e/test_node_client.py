@@ -24,7 +24,7 @@ PROGRAMS = ROOT / "tests/e2e/node_client"
 LIMITS = """limits:
   - {name: slots, per: key, in_flight: 1, hold: 10m, queue: {max_wait: 10m}}
   - {name: paced, per: key, rate: 2000/s, burst: 20, queue: {max_wait: 10m}}
-  - {name: quota, per: key, window: year, burst: 100}
+  - {name: quota, per: key, mode: shared, window: year, burst: 100}
   - {name: bill, per: key, window: year, burst: 100, mode: strict}
   - {name: words, per: key, window: year, burst: 100, mode: strict}
   - {name: quick, per: key, rate: 100/m, burst: 100, mode: strict}

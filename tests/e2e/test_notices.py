@@ -16,7 +16,7 @@ import pytest
 from lib.nodes import BRIGADE, HOST, PATIENCE, ask, cluster, until
 
 LIMITS = """limits:
-  - {name: calls, per: key, window: year, burst: 100, overage: 50, notify_at: [80%, 100%, 150%]}
+  - {name: calls, per: key, mode: shared, window: year, burst: 100, overage: 50, notify_at: [80%, 100%, 150%]}
   - {name: exact, per: key, window: year, burst: 100, overage: 50, notify_at: [80%, 100%, 150%], mode: strict}
   - {name: hidden, per: key, window: year, burst: 100, notify_at: 100%, keep_keys: false}
 """

@@ -71,7 +71,7 @@ def test_proxy(page, node, tmp_path, name):
     service.shutdown()
 
 
-@pytest.mark.parametrize("terms", ["window: year", "window: year, mode: strict", "rate: 1/h, mode: strict"])
+@pytest.mark.parametrize("terms", ["window: year, mode: shared", "window: year", "rate: 1/h, mode: strict"])
 @pytest.mark.parametrize("limits", ["few", "many,few"])
 def test_an_id_that_never_changes_is_charged(terms: str, limits: str) -> None:
     declared = f"limits: [{{name: few, per: key, burst: 3, {terms}}}, {{name: many, per: key, rate: 1000/h}}]"

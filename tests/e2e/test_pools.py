@@ -51,7 +51,7 @@ from test_middleware_contract import HANDSHAKE
 SITES = {"flask": "python", "fastapi": "python", "fastapi-sync": "python", "django": "python", "express": "node", "express4": "node",
          "fastify": "node", "go": "go", "spring": "java"}
 LIMITS = """limits:
-  - {name: quota, per: key, window: year, burst: 100}
+  - {name: quota, per: key, mode: shared, window: year, burst: 100}
   - {name: bill, per: key, window: year, burst: 100, mode: strict}
   - {name: pace, per: key, rate: 1000/s, burst: 1000}
 """

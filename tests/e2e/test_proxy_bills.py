@@ -13,12 +13,13 @@ from lib.held_service import visit, would_admit
 from lib.nodes import HOST, Node, cluster, until
 from lib.paid_recipes import ENVOY_QUOTA, PROXIES, PaidService, Site, envoy_blocks, envoy_flags, is_installed, paid_proxy
 
-LIMITS = "limits: [{{name: calls, per: key, window: year, burst: 1000{}}}]"
+LIMITS = "limits: [{{name: calls, per: key, window: year, burst: 1000, mode: {}}}]"
 
 
-@pytest.fixture(scope="module", params=[", mode: strict", ""], ids=["strict", "plain"])
+@pytest.fixture(scope="module", params=["strict", "shared"])
 def node(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
-    with cluster(1, "--shards", "1", *envoy_flags(tmp_path_factory.mktemp("node"), 1000), limits=LIMITS.format(request.param)) as (one,):
+    flags = envoy_flags(tmp_path_factory.mktemp("node"), 1000, more=f", metadata: {{brigade: {{mode: {request.param}}}}}")
+    with cluster(1, "--shards", "1", *flags, limits=LIMITS.format(request.param)) as (one,):
         until(lambda: all(would_admit(one, limit, "first") for limit in ("calls", ENVOY_QUOTA)), "the limits are served")
         yield one
 

@@ -28,7 +28,7 @@ ROOT = Path(__file__).resolve().parents[2]
 PROGRAMS = ROOT / "tests/e2e/python_client"
 LIMITS = """limits:
   - {name: quick, per: key, rate: 100/m, burst: 100}
-  - {name: quota, per: key, window: year, burst: 100}
+  - {name: quota, per: key, mode: shared, window: year, burst: 100}
   - {name: bill, per: key, window: year, burst: 100, mode: strict}
   - {name: words, per: key, window: year, burst: 100, mode: strict}
   - {name: work, per: key, window: year, burst: 100, mode: strict}

@@ -7,7 +7,7 @@ from lib.decisions import decided
 from lib.nodes import Node, cluster, until
 
 LIMITS = """limits:
-  - {name: slow, per: key, window: year, burst: 1000}
+  - {name: slow, per: key, mode: shared, window: year, burst: 1000}
   - {name: strict, per: key, window: year, burst: 1000, mode: strict}
 """
 

@@ -13,7 +13,7 @@ from lib.nodes import Node, cluster, until
 from lib.slow_disk import slow_disk_environment
 
 BURST = 1000
-KINDS = {"strict-quota": "window: year, mode: strict", "second-quota": "window: year, mode: strict", "quota": "window: year",
+KINDS = {"strict-quota": "window: year, mode: strict", "second-quota": "window: year, mode: strict", "quota": "window: year, mode: shared",
          "strict-rate": "rate: 1/d, mode: strict", "slow-rate": "rate: 1/d"}
 LIMITS = "limits:\n" + "".join(f"- {{name: {name}, per: key, burst: {BURST}, {fields}}}\n" for name, fields in KINDS.items())
 LIMITS += f"- {{name: one-slot, per: key, burst: {BURST}, window: year, in_flight: 1, hold: 10m}}\n"

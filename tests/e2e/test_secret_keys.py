@@ -14,7 +14,7 @@ from lib.nodes import PATIENCE, Node, Redis, cluster, until
 
 LIMITS = """limits:
 - {name: web, per: key, rate: 1/d, burst: 2, ban: {after: 3, within: 1h, for: 1h}}
-- {name: calls, per: key, window: year, burst: 2, notify_at: [50%], plans: {pro: {burst: 4}}, match: [{prefix: sk_test_, burst: 1}]}
+- {name: calls, per: key, mode: shared, window: year, burst: 2, notify_at: [50%], plans: {pro: {burst: 4}}, match: [{prefix: sk_test_, burst: 1}]}
 - {name: strict, per: key, window: year, burst: 2, mode: strict}
 - {name: slots, per: key, in_flight: 1, hold: 10m}
 """
@@ -117,14 +117,15 @@ def test_a_listed_key_keeps_its_plan_and_its_usage_through_a_restore(nodes: list
         assert [admitted([restored] * 2, limit, secret) for limit in ("calls", "strict")] == [4, 1]
 
 
-def test_a_bill_follows_a_new_pattern_and_forgets_a_stored_secret(nodes: list[Node]) -> None:
-    secret, node = "sk_live_from_before_the_pattern", nodes[0]
+@pytest.mark.parametrize("mode", ["shared", "strict"])
+def test_a_bill_follows_a_new_pattern_and_forgets_a_stored_secret(nodes: list[Node], mode: str) -> None:
+    secret, node, limit = "sk_live_from_before_the_pattern", nodes[0], f"later-{mode}"
     for more, shown in (("", "...tern:"), (", match: [{prefix: sk_live_, burst: 2000}]", "sk_live_...tern:")):
-        node.cli("limit", "apply", "-", stdin=f"limits: [{{name: later, per: key, window: year, burst: 10{more}}}]")
-        until(lambda more=more: would_admit(node, "later", "first") and (not more or peek(node, "later", secret)[1] > 10), "the terms apply")
-        assert more or decided(node, {"limit": "later", "key": secret})[0] == 200
-        assert check(node, "later", secret) == 200
-        until(lambda shown=shown: [key[:-32] for key in bill(node, "later")] == [shown], f"the bill shows {shown}")
+        node.cli("limit", "apply", "-", stdin=f"limits: [{{name: {limit}, per: key, mode: {mode}, window: year, burst: 10{more}}}]")
+        until(lambda more=more: would_admit(node, limit, "first") and (not more or peek(node, limit, secret)[1] > 10), "the terms apply")
+        assert more or decided(node, {"limit": limit, "key": secret})[0] == 200
+        assert check(node, limit, secret) == 200
+        until(lambda shown=shown: [key[:-32] for key in bill(node, limit)] == [shown], f"the bill shows {shown}")
 
 
 def test_a_secret_keeps_its_bucket_and_plan_over_the_redis_protocol(nodes: list[Node]) -> None:

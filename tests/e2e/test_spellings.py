@@ -13,7 +13,8 @@ LIMITS = "limits: [{name: calls, per: key, window: month, burst: 100, plans: {st
 BAN = "window: day, ban: {after: 1, within: 1m, for: 1m, max: 1h, grow: %s}"
 SAME = {
     "window: month": ["window: Monthly", "window: 1 month", "window: per calendar month", "window: 1mo"],
-    "window: day": ["window: daily", "window: 1d", "window: Every day", "window: ' day ', mode: ' shared '"],
+    "window: day": ["window: daily", "window: 1d", "window: Every day", "window: ' day ', mode: ' strict '"],
+    "window: day, mode: shared": ["window: ' day ', mode: ' shared '"],
     "window: year": ["window: annual", "window: 12 months"],
     "window: month, starts_on: 17": ["window: month, starts_on: 17th", "window: month, starts_on: the 17TH"],
     "window: month, starts_on: 31": ["window: month, starts_on: 31st", "window: month, starts_on: last"],

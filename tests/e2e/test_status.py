@@ -102,7 +102,7 @@ def test_explain_tells_of_a_refusal_by_another_limit_of_the_request(secured: tup
 
 
 def test_tables_name_each_kind_as_the_manual_does() -> None:
-    kinds = {"spread": "rate: 100/s, burst: 100", "in-memory": "per: key, rate: 10/s, burst: 20", "slow": "window: day, burst: 9",
+    kinds = {"spread": "rate: 100/s, burst: 100", "in-memory": "per: key, rate: 10/s, burst: 20", "slow": "mode: shared, window: day, burst: 9",
              "strict": "mode: strict, rate: 1/s, burst: 9", "slots only": "in_flight: 9"}
     with cluster(1, limits="limits:\n" + "".join(f"  - {{name: a-{kind.split()[0]}, {fields}}}\n" for kind, fields in kinds.items())) as (node,):
         for words in (["limit", "list"], ["status"]):

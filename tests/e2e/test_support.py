@@ -19,7 +19,7 @@ from lib.shifted_clock import ShiftedClock, can_shift, unix_time
 LIMITS = """limits:
   - {name: calls, per: key, window: month, burst: 100, mode: strict, notify_at: [80%],
      plans: {starter: {burst: 10000}, business: {burst: 100000, overage: 50000}}}
-  - {name: files, per: key, window: month, burst: 100, plans: {starter: {burst: 10000}, business: {burst: 100000}}}
+  - {name: files, per: key, mode: shared, window: month, burst: 100, plans: {starter: {burst: 10000}, business: {burst: 100000}}}
   - {name: login, per: key, rate: 1/d, burst: 1, ban: {after: 1, within: 1h, for: 1d}}
   - {name: pace, per: key, rate: 1/h, burst: 10, plans: {starter: {rate: 2/h, burst: 20}, business: {rate: 3/h, burst: 30}}}
 """

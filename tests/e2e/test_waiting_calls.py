@@ -22,7 +22,7 @@ from test_charged_once import BURST, CANCELLING, COST, left
 QUEUE = "queue: {max_wait: 10m}"
 LIMITS = f"""limits:
   - {{name: wait-rate, per: key, rate: 1/d, burst: {BURST}, {QUEUE}}}
-  - {{name: wait-quota, per: key, window: year, burst: {BURST}, {QUEUE}}}
+  - {{name: wait-quota, per: key, mode: shared, window: year, burst: {BURST}, {QUEUE}}}
   - {{name: wait-bill, per: key, mode: strict, window: year, burst: {BURST}, {QUEUE}}}
   - {{name: wait-slots, per: key, rate: 1/d, burst: {BURST}, in_flight: 1, hold: 10m, {QUEUE}}}
   - {{name: wait-slot-quota, per: key, window: year, burst: {BURST}, in_flight: 1, hold: 10m, {QUEUE}}}

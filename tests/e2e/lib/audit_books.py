@@ -75,7 +75,8 @@ def limits_file(customers):
     quota = {"per": "key", "window": "month", "burst": PLANS["large"]["burst"]}
     paid = {**quota, "overdraft": "charge", "plans": PLANS, "keys": {one.key: one.plan for one in customers}}
     return json.dumps({"limits": [
-        {"name": "calls", "mode": "strict", **paid}, {"name": "plain", **paid}, {"name": "team", "mode": "strict", **quota},
+        {"name": "calls", "mode": "strict", **paid}, {"name": "plain", "mode": "shared", **paid},
+        {"name": "team", "mode": "strict", **quota},
         {"name": "pace", "per": "key", "rate": "4/s", "burst": 4}, {"name": "busy", "per": "key", "in_flight": 3, "hold": "3s"}]})
 
 

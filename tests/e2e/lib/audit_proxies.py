@@ -88,7 +88,7 @@ class ProxyRun:
         return list(csv.DictReader(until(lambda: (done := self.nodes[0].run(*words))[0] == 0 and done[1], "usage succeeds").splitlines()))
 
     def judge(self, bills: list[dict[str, str]]) -> list[str]:
-        """No stated error excuses a strict bill. Envoy's rules cannot be strict."""
+        """No stated error excuses a strict bill. The exception is Envoy, whose calls have no id."""
         ledger = self.service.ledger()
         return [f"{line['limit']}, key {line['key'] or 'without its text'}: billed {line['used']} with error {line['error']}, "
                 f"but the ledger has {ledger[line['key']]}"

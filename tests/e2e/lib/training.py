@@ -22,7 +22,7 @@ LIMITS = """limits:
   - {name: visitor, per: key, rate: 20/s, burst: 40}
   - {name: search, per: key, rate: 900/h, burst: 30}
   - {name: login, per: key, rate: 5/m, burst: 5, ban: {after: 20, within: 1m, for: 1s}}
-  - {name: weekly, per: key, window: week, burst: 50000}
+  - {name: weekly, per: key, mode: shared, window: week, burst: 50000}
   - {name: orders, per: key, mode: strict, rate: 50/s, burst: 200}
   - {name: bill, per: key, mode: strict, window: month, burst: 9000000}
   - {name: exports, per: key, in_flight: 3}
