@@ -1778,7 +1778,7 @@ components:
             latency: {type: string}
             watch: {type: string}
         per: {type: string, enum: [key]}
-        mode: {type: string, enum: [shared, strict], default: shared}
+        mode: {type: string, enum: [shared, strict], description: "strict commits every decision. It is the default with `window`, unless a quota has `regional`, `in_flight`, `bucket`, `lend`, `fairness`, or `match` with `keep_keys: false`. Other limits are shared by default."}
         spread: {type: boolean}
         shadow: {type: boolean, default: false}
         overdraft: {type: string, enum: [free, charge], default: free}

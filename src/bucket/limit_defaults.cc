@@ -14,6 +14,27 @@ bool has_low_rate(const LimitSpec& spec) {
 
 }  // namespace
 
+Mode default_mode(const LimitSpec& spec) {
+  return spec.sliding || (spec.has_windows() && field_against_strict(spec).empty()) ? Mode::kStrict
+                                                                                    : Mode::kShared;
+}
+
+// The answer must be the same for a stored limit and for the file that shows it. So it depends
+// neither on what is never shown, nor on `keys`, which may name a plan that is gone.
+std::string field_against_strict(const LimitSpec& spec) {
+  if (!spec.has_windows()) {
+    return {};
+  }
+  LimitSpec strict = spec;
+  strict.mode = Mode::kStrict;
+  strict.keys.clear();
+  strict.forget_unused();
+  strict.spread = spec.spread == Spread::kOnRequest ? Spread::kBySize : spec.spread;
+  const base::Status valid = validate(strict);
+  const base::Status status = valid ? meaningful(strict) : valid;
+  return status ? "" : status.error().message.substr(0, status.error().message.find(':'));
+}
+
 // A command may give any key a low rate later.
 bool may_have_low_rates(const LimitSpec& spec) {
   return (spec.per_key && spec.has_tokens() && !spec.has_windows() &&

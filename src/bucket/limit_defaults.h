@@ -5,10 +5,18 @@
 #pragma once
 
 #include <span>
+#include <string>
 
 #include "bucket/limit_spec.h"
 
 namespace brigade::bucket {
+
+// The mode of a declaration that names none: strict for a sliding window, and for a quota that is
+// valid as a strict one. Requires: all other fields are read.
+[[nodiscard]] Mode default_mode(const LimitSpec& spec);
+
+// The field for which this quota cannot be strict. Empty if there is none, or it is no quota.
+[[nodiscard]] std::string field_against_strict(const LimitSpec& spec);
 
 // Makes a declaration the limit to store. `is_current`: the cluster's version has today's defaults.
 // If not, the result needs no newer version for them.

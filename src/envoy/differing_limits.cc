@@ -18,6 +18,12 @@ bool is_as_ruled(const bucket::LimitSpec& known, const bucket::LimitSpec& ruled)
   return bucket::is_stored_as(bare, known);
 }
 
+// Nodes of 0.4.0 declare the quotas of the same rules as shared.
+bool is_ruled_but_shared(bucket::LimitSpec known, const bucket::LimitSpec& ruled) {
+  known.mode = bucket::Mode::kStrict;
+  return known.has_windows() && is_as_ruled(known, ruled);
+}
+
 }  // namespace
 
 DifferingLimits::Found DifferingLimits::compare(const Rules& rules,
@@ -41,7 +47,8 @@ DifferingLimits::Found DifferingLimits::compare(const Rules& rules,
     } else if (now >= before->second.declare_at) {
       before->second.declare_at = base::kNever;
       found.to_declare.push_back(*limit->spec);
-    } else if (!std::exchange(before->second.warned, true)) {
+    } else if (!std::exchange(before->second.warned, true) &&
+               !is_ruled_but_shared(*known, *limit->spec)) {
       found.to_warn_of.push_back(limit->name);
     }
   }

@@ -17,6 +17,7 @@
 #include "base/printable.h"
 #include "base/value_text.h"
 #include "bucket/key_policy.h"
+#include "bucket/limit_defaults.h"
 #include "envoy/rule_slots.h"
 #include "envoy/rule_terms.h"
 #include "envoy/utf8.h"
@@ -200,6 +201,7 @@ struct Metadata {
   bool charges = false;  // hits are known after the response
   bool steady = false;   // no calendar windows
   bool sliding = false;
+  std::optional<bucket::Mode> mode;
   RuleSlots slots;
   RuleNodes terms;
 };
@@ -232,7 +234,7 @@ Metadata read_metadata(FieldReader& in, const YamlNode& node) {
   static const std::vector<std::string> kKnown =
       with_simple_fields({"burst", "charge", "window", "in_flight", "hold", "adapt", "fairness",
                           "plans", "keys", "match", "match_part", "time_zone", "starts_on", "ban",
-                          "keep_keys", "overage", "notify_at"});
+                          "keep_keys", "overage", "notify_at", "mode"});
   Metadata ours;
   if (!node.is_map()) {
     if (!node.is_nothing()) {
@@ -261,6 +263,11 @@ Metadata read_metadata(FieldReader& in, const YamlNode& node) {
           ours.sliding = word == "sliding";
           if (!ours.sliding && word != "none") {
             in.expected(value, "`window: none` or `window: sliding`");
+          }
+        } else if (name == "mode") {
+          ours.mode = word == "strict" ? bucket::Mode::kStrict : bucket::Mode::kShared;
+          if (word != "strict" && word != "shared") {
+            in.expected(value, "`mode: shared` or `mode: strict`");
           }
         } else {
           read_slots(in, name, value, ours.slots);
@@ -537,7 +544,7 @@ class RulesReader {
     spec.burst = said.ours.burst ? base::Tokens::whole(*said.ours.burst) : requests;
     spec.charges = said.ours.charges;
     spec.sliding = said.ours.sliding;
-    spec.mode = spec.sliding ? bucket::Mode::kStrict : bucket::Mode::kShared;
+    spec.mode = said.ours.mode.value_or(bucket::default_mode(spec));  // for read_rule_terms
     if (!said.ours.burst && !said.ours.steady && !said.ours.slots.adapts) {
       spec.window = window_of(limit.limit);
     }
@@ -545,15 +552,16 @@ class RulesReader {
       spec.set_rate({.amount = requests, .period = *period});
     }
     spec.per_key = !open_.empty();
-    // What is quota never refuses by itself.
-    spec.shadow = limit.shadow || limit.quota || options_.shadow;
+    spec.shadow = limit.shadow || limit.quota || options_.shadow;  // quota never refuses by itself
     const api::Mistakes of_terms = read_rule_terms(said.ours.terms, open_, spec);
     if (of_terms.count() > 0) {
       in_.fail(of_terms);
       return;
     }
     auto applied = said.ours.slots.apply_to(spec);
-    applied = applied ? bucket::meaningful_keys(spec) : applied;
+    spec.mode = said.ours.mode.value_or(bucket::default_mode(spec));
+    const auto meaningful = said.ours.mode ? bucket::meaningful : bucket::meaningful_keys;
+    applied = applied ? meaningful(spec) : applied;
     if (const auto status = applied ? bucket::validate(spec) : applied; !status) {
       in_.fail(node, status.error().message);
     } else if (++kept_ > kLimitsMax) {

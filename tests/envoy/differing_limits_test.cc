@@ -86,4 +86,19 @@ TEST_CASE("a difference that ends in time is forgotten") {
   CHECK(node.after(1000).empty());
 }
 
+TEST_CASE("a quota that another node declares as shared is made strict once, without a warning") {
+  Comparing node;
+  node.files[0].text =
+      "{domain: d, descriptors: [{key: k, rate_limit: {unit: day, requests_per_unit: 5}}]}";
+  node.rules = read_rules(node.files).value();
+  for (const char* expected : {"declare", ""}) {
+    node.follow_rule();
+    CHECK(node.after(10).empty());
+    node.cluster.spec.mode = bucket::Mode::kShared;
+    CHECK(node.after(10).empty());
+    CHECK(node.after(10).empty());
+    CHECK(node.after(300) == expected);
+  }
+}
+
 }  // namespace brigade::envoy::differing_limits_test

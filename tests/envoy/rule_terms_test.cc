@@ -44,6 +44,26 @@ TEST_CASE("a rule declares plans and keys, and keeps them out of its responses")
   CHECK(limit.metadata->dump() == R"({"brigade":{"charge":"after"}})");
 }
 
+TEST_CASE("a rule's quota is strict unless it says otherwise or cannot be") {
+  const std::string daily = "key: user, rate_limit: {unit: day, requests_per_unit: 5}, ";
+  const auto is_strict = [](const std::string& descriptor) {
+    return rules_of(descriptor).value().specs().at(0).mode == bucket::Mode::kStrict;
+  };
+  const std::string hashed = std::string("keep_keys: false, ") + kRange;
+  for (const char* fields : {"", "mode: strict", "charge: after", "window: sliding", kRange}) {
+    CHECK(is_strict(daily + ours(fields)));
+  }
+  for (const char* fields : {"mode: shared", "window: none", "burst: 2", "in_flight: 2",
+                             "regional: true", hashed.c_str()}) {
+    CHECK_FALSE(is_strict(daily + ours(fields)));
+  }
+  CHECK(is_strict(std::string("key: user, ") + kRate + ours("mode: strict")));
+  CHECK_FALSE(rules_of(daily + ours("mode: exact")).has_value());
+  CHECK_FALSE(rules_of(daily + ours("mode: strict, in_flight: 2")).has_value());
+  CHECK_FALSE(rules_of(daily + ours("mode: strict, " + hashed)).has_value());
+  CHECK_FALSE(rules_of(daily + ours("mode: shared, window: sliding")).has_value());
+}
+
 TEST_CASE("ranges apply to the client's address, whatever the other levels hold") {
   CHECK(matches(std::string("key: remote_address, ") + kRate + ours(kRange),
                 {{"remote_address", "10.0.0.1"}}));

@@ -113,7 +113,7 @@ TEST_CASE("what is wrong is told with file, line and what was expected") {
       {rule("metadata: {brigade: {brust: 5}}"),
        "a.yaml:3: unknown key 'brust' here; expected one of burst, charge, window, in_flight, "
        "hold, adapt, fairness, plans, keys, match, match_part, time_zone, starts_on, ban, "
-       "keep_keys, overage, notify_at, count_all, regional, keep_in_memory; did you mean "
+       "keep_keys, overage, notify_at, mode, count_all, regional, keep_in_memory; did you mean "
        "`burst`?"}};
   for (const auto& [text, expected] : rows) {
     CAPTURE(text);

@@ -14,6 +14,7 @@
 #include "api/config/yaml_fields.h"
 #include "base/duration_text.h"
 #include "base/value_text.h"
+#include "bucket/limit_defaults.h"
 #include "bucket/limit_kind.h"
 #include "node/types/commands.h"
 
@@ -253,7 +254,6 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
   TermsNodes terms;
   add_terms_fields(terms, fields);
   const bool known = reader.map(node, "name: api", fields);
-  spec.mode = mode.value_or(spec.sliding ? bucket::Mode::kStrict : bucket::Mode::kShared);
   if (has_window && !spec.has_windows()) {
     return spec;  // the other mistakes would follow from the unreadable window
   }
@@ -262,6 +262,7 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
   if (spec.has_windows()) {
     read_quota(reader, node, missing.erase("rate") > 0, spec);
   }
+  spec.mode = mode ? *mode : bucket::default_mode(spec);
   if (known) {
     check_complete(reader, node, spec, std::move(missing));
   }

@@ -125,8 +125,8 @@ DecisionError verdict_error(Verdict verdict, const std::string& limit) {
           "` lists them under priorities");
     case Verdict::kIdUnwanted:
       return wrong_request(limit +
-                           ": expected no id: only a limit with `mode: strict` charges the same "
-                           "id once, this one would charge it every time");
+                           ": expected no id: only a strict limit charges the same id once, "
+                           "this one would charge it every time");
     case Verdict::kChargeUnwanted:
       return wrong_request(limit +
                            ": expected no charge: only a limit with `overdraft: charge` takes more "

@@ -14,6 +14,7 @@
 #include "api/config/yaml_tree.h"
 #include "api/http/json_text.h"
 #include "base/text_encoding.h"
+#include "bucket/limit_defaults.h"
 #include "bucket/simple_fields.h"
 
 namespace brigade::api {
@@ -454,6 +455,7 @@ std::string limits_yaml(std::span<const LimitSpec> specs) {
   std::string out = "limits:\n";
   for (const LimitSpec& spec : specs) {
     ordered_json limit = limit_json(spec);
+    defaults["mode"] = text(bucket::default_mode(spec));
     strip(limit, defaults);
     std::string entry;
     append_yaml(entry, limit, "    ");

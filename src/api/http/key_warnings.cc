@@ -17,6 +17,7 @@
 #include "api/limit_names.h"
 #include "base/one_of.h"
 #include "base/overloaded.h"
+#include "bucket/limit_defaults.h"
 #include "bucket/limit_kind.h"
 
 namespace brigade::api {
@@ -266,6 +267,11 @@ std::vector<std::string> setting_warnings(std::span<const bucket::LimitSpec> lim
   for (const bucket::LimitSpec& limit : limits) {
     if (const Doubt doubt = doubt_about_queue(limit)) {
       all.push_back(limit.name + ": `queue.max_waiting` has no effect " + *doubt);
+    }
+    if (const std::string field = bucket::field_against_strict(limit); !field.empty()) {
+      all.push_back(limit.name + ": this quota cannot be strict with " + field +
+                    ", so a crash can take 0.5 % of " +
+                    (limit.per_key ? "each key's quota" : "it"));
     }
     if (bucket::kind_of(limit) == bucket::LimitKind::kSpread &&
         !bucket::fills_within(limit, bucket::kSpreadSeconds)) {

@@ -46,8 +46,8 @@ const char* refusal_text(node::Verdict verdict) {
     case node::Verdict::kUnknownPriority:
       return "ERR the PRIORITY is none of this limit's priorities; `brigade limit get` lists them";
     case node::Verdict::kIdUnwanted:
-      return "ERR expected no ID: only a limit with `mode: strict` charges the same id once, this "
-             "one would charge it every time";
+      return "ERR expected no ID: only a strict limit charges the same id once, this one "
+             "would charge it every time";
     case node::Verdict::kChargeUnwanted:
       return "ERR expected no CHARGE: only a limit with `overdraft: charge` takes more than it has";
     case node::Verdict::kIdCostlier: {

@@ -7,6 +7,7 @@
 #include "api/config/limits_file.h"
 #include "api/http/json_limits.h"
 #include "base/value_text.h"
+#include "bucket/limit_defaults.h"
 #include "bucket/sliding_log.h"
 #include "cli/flags.h"
 #include "cli/simulate/trial.h"
@@ -95,7 +96,6 @@ Candidate candidate_of(const LimitFlags& flags, const std::optional<DeclaredRate
   spec.per_key = flags.per_key;
   spec.window = flags.window;
   spec.sliding = flags.sliding;
-  spec.mode = flags.sliding ? bucket::Mode::kStrict : bucket::Mode::kShared;
   if (spec.has_windows()) {
     spec.set_quota(burst.value_or(one));
   } else {
@@ -103,6 +103,7 @@ Candidate candidate_of(const LimitFlags& flags, const std::optional<DeclaredRate
         DeclaredRate{.amount = one, .period = flags.period.value_or(std::chrono::minutes(1))}));
     spec.burst = burst.value_or(flags.searches ? one : std::max(one, spec.declared.amount));
   }
+  spec.mode = bucket::default_mode(spec);
   if (flags.searches) {
     candidate.unknown = rate || spec.has_windows() ? Unknown::kBurst
                         : burst                    ? Unknown::kRate

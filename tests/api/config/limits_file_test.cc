@@ -228,6 +228,37 @@ TEST_CASE("a quota of a calendar window is written without a rate, and read back
   CHECK(*read_limits(limits_json(*limits), "body") == *limits);
 }
 
+TEST_CASE("a quota is strict unless it says otherwise or cannot be, and is shown so") {
+  struct Case {
+    const char* fields;
+    bucket::Mode mode;
+    bool shows_mode = false;
+  };
+  using enum bucket::Mode;
+  for (const Case& one :
+       {Case{"shadow: true", kStrict}, Case{"mode: strict", kStrict},
+        Case{"mode: shared", kShared, true}, Case{"keep_keys: false", kStrict},
+        Case{"match: [{prefix: a, burst: 5}]", kStrict},
+        Case{"overdraft: charge, plans: {pro: {burst: 50}}, keys: {acme: pro}", kStrict},
+        Case{"lend: {max_share: 0.25}", kStrict}, Case{"regional: true", kShared},
+        Case{"in_flight: 2", kShared}, Case{"in_flight: 2, mode: shared", kShared},
+        Case{"bucket: {min: 1}", kShared}, Case{"lend: {enabled: false}", kShared},
+        Case{"fairness: maxmin", kShared},
+        Case{"keep_keys: false, match: [{prefix: a, burst: 5}]", kShared}}) {
+    const std::string fields = one.fields;
+    CAPTURE(fields);
+    const auto limits =
+        read_limits("limits: [{name: a, per: key, window: day, burst: 9, " + fields + "}]", "f");
+    REQUIRE(limits.has_value());
+    CHECK(limits->front().mode == one.mode);
+    CHECK(limits_yaml(*limits).contains("mode:") == one.shows_mode);
+    CHECK(read_limits(limits_yaml(*limits), "body").value() == *limits);
+    CHECK(read_limits(limits_json(*limits), "body").value() == *limits);
+  }
+  CHECK(error_of("limits: [{name: a, window: day, burst: 9, in_flight: 2, mode: strict}]")
+            .contains("in_flight: expected only without `mode: strict`"));
+}
+
 TEST_CASE("keys with other limits are read in order, and senseless ones are told") {
   const auto limits = read_limits(
       "limits: [{name: a, rate: 1/s, burst: 10, per: key, "

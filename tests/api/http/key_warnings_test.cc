@@ -125,4 +125,18 @@ TEST_CASE("a file with many such keys gets ten warnings and a count") {
   CHECK(warnings.back() == "and 490 more such keys");
 }
 
+TEST_CASE("a quota that cannot be strict is warned of, and one that chooses not to be is not") {
+  const auto warnings = [](const std::string& fields) {
+    const auto limits =
+        read_limits("limits: [{name: a, per: key, window: day, burst: 9, " + fields + "}]", "f");
+    return key_warnings(limits.value(), nullptr);
+  };
+  CHECK(warnings("regional: true") ==
+        std::vector<std::string>{"a: this quota cannot be strict with regional, so a crash can "
+                                 "take 0.5 % of each key's quota"});
+  CHECK(warnings("in_flight: 2").at(0).contains("with in_flight,"));
+  CHECK(warnings("mode: shared").empty());
+  CHECK(warnings("mode: strict").empty());
+}
+
 }  // namespace brigade::api::key_warnings_test
