@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <bitset>
 
+#include "node/types/key_space.h"
+
 namespace brigade::node {
 namespace {
 
@@ -91,10 +93,13 @@ void StrictBatches::decide(Requester from, const OwnerRequest& request, Tokens f
   // A refund that is applied first may erase the key's counter, and its text with it. So may that
   // of a waiting request's earlier try.
   const bool may_erase = may_refund_ || takes_.size() > kBatchMax || asked.queue;
+  // A redacted text replaces the whole secret, which another caller may have had stored.
+  const bool may_rename = KeySpace::is_redacted(asked.key_text);
   may_refund_ = may_refund_ || take.report.has_value();
   if (limit != nullptr &&
-      (!limit->spec.match.empty() || (!request.peeks() && !no_room &&
-                                      lacks_key_text(store.counters(), asked.ledger, may_erase)))) {
+      (!limit->spec.match.empty() ||
+       (!request.peeks() && !no_room &&
+        lacks_key_text(store.counters(), asked.ledger, may_erase || may_rename)))) {
     take.key_text = asked.key_text;
   }
 }
