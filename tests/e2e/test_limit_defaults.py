@@ -56,7 +56,7 @@ def test_a_quota_is_strict_unless_it_says_shared(shared_nodes: list[Node], field
     assert (node.get(f"/v1/limits/{name}")["mode"], kind_of(node, name)) == (mode, kind)
 
     printed = node.cli("limit", "get", name)
-    assert ("mode: shared" in printed) == (mode == "shared") and "mode: strict" not in printed
+    assert f"mode: {mode}" in printed
     for text in (printed, node.cli("limit", "get", name, "--json")):
         assert node.cli("limit", "apply", "-", "--diff", stdin=text) == "nothing to change\n"
 

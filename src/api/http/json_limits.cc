@@ -14,7 +14,6 @@
 #include "api/config/yaml_tree.h"
 #include "api/http/json_text.h"
 #include "base/text_encoding.h"
-#include "bucket/limit_defaults.h"
 #include "bucket/simple_fields.h"
 
 namespace brigade::api {
@@ -455,7 +454,8 @@ std::string limits_yaml(std::span<const LimitSpec> specs) {
   std::string out = "limits:\n";
   for (const LimitSpec& spec : specs) {
     ordered_json limit = limit_json(spec);
-    defaults["mode"] = text(bucket::default_mode(spec));
+    // A quota always names its mode, so that a node of 0.4.0 reads the same one.
+    defaults["mode"] = spec.has_windows() ? "" : text(bucket::Mode::kShared);
     strip(limit, defaults);
     std::string entry;
     append_yaml(entry, limit, "    ");

@@ -232,13 +232,11 @@ TEST_CASE("a quota is strict unless it says otherwise or cannot be, and is shown
   struct Case {
     const char* fields;
     bucket::Mode mode;
-    bool shows_mode = false;
   };
   using enum bucket::Mode;
   for (const Case& one :
-       {Case{"shadow: true", kStrict}, Case{"mode: strict", kStrict},
-        Case{"mode: shared", kShared, true}, Case{"keep_keys: false", kStrict},
-        Case{"match: [{prefix: a, burst: 5}]", kStrict},
+       {Case{"shadow: true", kStrict}, Case{"mode: strict", kStrict}, Case{"mode: shared", kShared},
+        Case{"keep_keys: false", kStrict}, Case{"match: [{prefix: a, burst: 5}]", kStrict},
         Case{"overdraft: charge, plans: {pro: {burst: 50}}, keys: {acme: pro}", kStrict},
         Case{"lend: {max_share: 0.25}", kStrict}, Case{"regional: true", kShared},
         Case{"in_flight: 2", kShared}, Case{"in_flight: 2, mode: shared", kShared},
@@ -251,7 +249,7 @@ TEST_CASE("a quota is strict unless it says otherwise or cannot be, and is shown
         read_limits("limits: [{name: a, per: key, window: day, burst: 9, " + fields + "}]", "f");
     REQUIRE(limits.has_value());
     CHECK(limits->front().mode == one.mode);
-    CHECK(limits_yaml(*limits).contains("mode:") == one.shows_mode);
+    CHECK(limits_yaml(*limits).contains(one.mode == kStrict ? "mode: strict" : "mode: shared"));
     CHECK(read_limits(limits_yaml(*limits), "body").value() == *limits);
     CHECK(read_limits(limits_json(*limits), "body").value() == *limits);
   }
