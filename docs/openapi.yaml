@@ -2220,7 +2220,7 @@ components:
                   requests: {$ref: "#/components/schemas/RequestTotals"}
         breakers: {$ref: "#/components/schemas/Breakers"}
         limits_total: {type: integer, description: Only with `top` or `search`. How many limits match.}
-        clock_wait: {type: string, description: "Only while the node decides nothing because it waits for other nodes' clocks. It names them."}
+        clock_wait: {type: string, description: "Only while the node decides nothing because it waits for other nodes' clocks. It names them, or says that their release needs a full restart."}
         skipped_changes:
           description: Only if there are any. The changes of this node's `--limits` or Envoy rules that the cluster has refused.
           type: array

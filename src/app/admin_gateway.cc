@@ -11,6 +11,7 @@
 
 #include "api/limit_changes.h"
 #include "api/one_layer.h"
+#include "net/handshake.h"
 #include "node/shard/replica.h"
 
 namespace brigade::app {
@@ -188,6 +189,10 @@ void AdminGateway::deliver(std::vector<node::AdminAnswer>& answers) {
       view.cluster_id = facts_.cluster;
       view.cluster_name = facts_.cluster_name;
       view.clock_wait = node_->clock_wait();
+      // The members that it refuses would otherwise look as if they were down.
+      if (std::string why = calls_.not_ready_because(); net::needs_full_restart(why)) {
+        view.clock_wait = std::move(why);
+      }
       view.skipped = skipped_->listed();
       history_.saw(view, wall_ms());
     }

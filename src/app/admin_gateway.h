@@ -35,9 +35,9 @@ class AdminGateway final : public api::AdminService {
  public:
   // What this asks of the process around it.
   struct Calls {
-    std::function<void()> touch;                     // the node has something to settle now
-    std::function<void()> invalidate_metrics;        // a request may change what they show
-    std::function<std::string()> not_ready_because;  // asked while there is no node
+    std::function<void()> touch;               // the node has something to settle now
+    std::function<void()> invalidate_metrics;  // a request may change what they show
+    std::function<std::string()> not_ready_because;
     std::function<std::vector<api::KeyHolder>()> key_holders;
     std::function<void(std::function<void()>)> post;  // runs it on the loop; called on any thread
   };

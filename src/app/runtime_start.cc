@@ -520,6 +520,9 @@ void Runtime::fail(const std::string& problem) {
 }
 
 std::string Runtime::waiting_for(base::Instant now) const {
+  if (std::string advice = peers_ ? peers_->full_restart_advice() : ""; !advice.empty()) {
+    return advice;
+  }
   if (!node_) {
     return bootstrap_ ? bootstrap_->waiting_for() : "looking up the names of the seeds";
   }

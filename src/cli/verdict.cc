@@ -8,6 +8,7 @@
 
 #include "cli/cluster_health.h"
 #include "cli/table.h"
+#include "net/handshake.h"
 
 namespace brigade::cli {
 namespace {
@@ -228,6 +229,10 @@ std::string verdict_text(const json& status) {
   if (members.empty() && dispensable.empty()) {
     return "";
   }
+  const std::string clock_wait = text_at(status, "clock_wait");
+  if (net::needs_full_restart(clock_wait)) {
+    return "failing: this node cannot join the others\n  " + printable(clock_wait) + '\n';
+  }
   const ShardCensus census = census_of(shards, alive);
   if (census.lost > 0 && number_at(at(status, "node"), "uptime_s") < kHearsOthersWithinS) {
     return std::string("starting: this node has not heard from enough others yet\n    ") +
@@ -241,7 +246,6 @@ std::string verdict_text(const json& status) {
   if (census.lost > 0) {
     findings.add("no leader and no quorum in " + of_shards(census.lost), kForLostShards);
   }
-  const std::string clock_wait = text_at(status, "clock_wait");
   if (!clock_wait.empty()) {
     findings.add(clock_wait, kForClocks);
   }

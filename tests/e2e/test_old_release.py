@@ -72,6 +72,7 @@ def test_a_peer_of_version_13_is_refused_with_advice_and_the_node_goes_on(tmp_pa
         stack.callback(node.process.kill)
         assert ADVICE in until(lambda: refusal_of_version_13(node), "the node listens")
         until(lambda: any("[warning]" in line and ADVICE in line for line in node.said().splitlines()), "the node warns")
+        until(lambda: refusal_of_version_13(node) and ADVICE in node.run("health")[2], "`health` gives the advice")
         with running([other]):
             node.await_ready()
             declare(node, "name: served, mode: strict, rate: 1000/h")

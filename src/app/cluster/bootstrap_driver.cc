@@ -53,7 +53,7 @@ void BootstrapDriver::step(const gossip::BootstrapInput& input) {
 
 void BootstrapDriver::received(const gossip::BootstrapMessage& message) {
   // The old nodes may be the cluster that this one is meant for: no empty one is founded beside it.
-  if (!in_cluster_ && deps_.peers.near_old_release()) {
+  if (!in_cluster_ && !deps_.peers.full_restart_advice().empty()) {
     return;
   }
   step(gossip::BootstrapReceived{message});

@@ -96,6 +96,7 @@ void Peers::use_keys(secure::KeyRing keys) {
 void Peers::distrusted(const std::string& reason) {
   const auto now = std::chrono::steady_clock::now();
   if (net::needs_full_restart(reason)) {
+    old_release_ = reason;
     old_release_until_ = now + kOldReleaseNear;
   }
   if (net::calls_too_old(reason, name_)) {

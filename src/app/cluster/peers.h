@@ -103,9 +103,9 @@ class Peers final : private net::MeshEvents {
   void ask_initial_cluster(const std::string& address,
                            std::function<void(base::Result<gossip::InitialCluster>)> done);
 
-  // Whether a node of a cluster that needs a full restart was heard in the last seconds.
-  [[nodiscard]] bool near_old_release() const {
-    return std::chrono::steady_clock::now() < old_release_until_;
+  // Why a node was refused in the last seconds, if its cluster needs a full restart. Else empty.
+  [[nodiscard]] std::string full_restart_advice() const {
+    return std::chrono::steady_clock::now() < old_release_until_ ? old_release_ : std::string();
   }
 
   [[nodiscard]] const Counters& counters() const { return counters_; }
@@ -139,6 +139,7 @@ class Peers final : private net::MeshEvents {
   net::Resolver& resolver_;
   std::set<std::string> told_;  // reasons of distrusted(), in the log since told_since_
   std::chrono::steady_clock::time_point told_since_;
+  std::string old_release_;
   std::chrono::steady_clock::time_point old_release_until_;
   Counters counters_;
   std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();
