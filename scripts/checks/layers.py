@@ -68,7 +68,7 @@ LIBRARIES = {
 FORBIDDEN = [
     (re.compile(r"\bmode [!=]= (bucket::)?Mode::k(Strict|Shared)|\bspread [!=]= (bucket::)?Spread::"), "",
      ("bucket/limit_kind.", "legacy/old_", "bucket/limit_spec.cc", "bucket/slot_spec.cc", "bucket/sliding_log.cc",
-      "api/http/json_",
+      "bucket/limit_defaults.cc", "api/http/json_",
       "sim/cluster/campaign.cc", "sim/cluster/loads.cc"),
      "only bucket::kind_of derives a limit's kind"),
     (re.compile(r"LimitKind|kind_of\(|StrictBatch|SpendAhead"), "node/shard/replica", (),

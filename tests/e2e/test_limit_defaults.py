@@ -57,7 +57,7 @@ def test_a_quota_is_strict_unless_it_says_shared(shared_nodes: list[Node], field
 
     printed = node.cli("limit", "get", name)
     assert f"mode: {mode}" in printed
-    for text in (printed, node.cli("limit", "get", name, "--json")):
+    for text in (printed, json.dumps({"limits": [node.get(f"/v1/limits/{name}")]})):
         assert node.cli("limit", "apply", "-", "--diff", stdin=text) == "nothing to change\n"
 
 

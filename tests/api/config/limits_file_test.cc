@@ -224,7 +224,8 @@ TEST_CASE("a quota of a calendar window is written without a rate, and read back
   REQUIRE(limits.has_value());
   CHECK(limits->front().window == bucket::Window::kMonth);
   CHECK(rate_text(limits->front()) == "10/month");
-  CHECK(limits_yaml(*limits) == "limits:\n  - name: a\n    window: month\n    burst: 10\n");
+  CHECK(limits_yaml(*limits) ==
+        "limits:\n  - name: a\n    mode: strict\n    window: month\n    burst: 10\n");
   CHECK(*read_limits(limits_json(*limits), "body") == *limits);
 }
 
