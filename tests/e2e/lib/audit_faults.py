@@ -40,7 +40,7 @@ def found_for(seed, nodes):
     """Every third seed gets a cluster in which each limit of a key has its own owner."""
     if seed % 3 == 0:
         with running(nodes):
-            nodes[0].cli("restore", OLD_BACKUP)
+            nodes[0].cli("restore", OLD_BACKUP, "--replace", "--yes")  # the next start declares the rules again
 
 
 class TroubledNode(Node):
