@@ -427,7 +427,9 @@ bool Waiters::goes_on(OpenRequest& open, Decision& decision, Instant now) {
     // Nobody knows when a slot will be free.
     const Duration needs = own.reason == Reason::kNoSlot ? Duration(1) : own.retry_after;
     // `left` lacks the time that the answer took, so a leader that has given a place knows better.
-    const bool has_place = own.has_place && part.queue.until > waiter.tried_at &&
+    // It also expects another try for a slot, and counts only the last one towards a ban.
+    const bool has_place = (own.has_place || own.reason == Reason::kNoSlot) &&
+                           part.queue.until > waiter.tried_at &&
                            node_.config.rules.bug != Bug::kPlaceGivenUp;
     const bool is_late = !has_place && (left <= Duration::zero() || needs > left);
     if (lacks(open, part, decision) &&
