@@ -127,7 +127,7 @@ bool is_queued(const ServedLimit& served) {
 }  // namespace
 
 Waiters::Waiters(const NodeContext& node, Parts parts)
-    : node_(node), parts_(std::move(parts)), queues_(node), held_(node, parts_.limits, queues_) {}
+    : node_(node), parts_(parts), queues_(node), held_(node, parts_.limits, queues_) {}
 
 QueueArrival Waiters::next_arrival(Instant now, Duration waited) {
   std::int64_t micros = parts_.clock.micros(now);
