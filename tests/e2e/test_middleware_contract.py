@@ -213,6 +213,7 @@ def test_a_refusal_may_be_the_sites_own_page(name: str, sites: dict[str, Site], 
             assert (status, body, headers["content-type"].partition(";")[0]) == (429, b"<h1>Slow down</h1>", "text/html"), path
         assert headers["brigade-limit"] == limiter and int(headers["retry-after"]) > 1 and headers["ratelimit"].count(f'"{limiter}";r=0') == 1, path
         assert x_ratelimit(name, path, headers)[1] == ("0" if mode == "both" else None), path
+        until(lambda: free_slots(node, mode, user) == {True}, f"{path} frees its slot")  # which it does behind the response
     others = [limit for one in MODES[mode] for limit in COUNTING[one] if limit != limiter]
     until(lambda: {peek(node, limit, user)[1] for limit in others} == {100}, "the refusals are free")
     assert site.runs(user) == 0
