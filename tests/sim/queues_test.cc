@@ -42,6 +42,10 @@ TEST_CASE("a refusal is right if an admission that is answered with it took the 
   CHECK(broken(draw_plan(276)) == "");
 }
 
+TEST_CASE("requests that come during a handover need room beside those that waited before") {
+  CHECK(broken(draw_plan(26)) == "");
+}
+
 TEST_CASE("waiting keeps its rules in random worlds") {
   for (const std::uint64_t seed : seeds(1, 20)) {
     CAPTURE(seed);

@@ -458,18 +458,28 @@ void QueueServer::take_place(const QueuePlace& place, Duration farthest, Instant
   if (is_new && place.is_accepted && queue.missing > 0) {
     completed_ = --queue.missing == 0 || completed_;
   } else if (is_new && !place.is_accepted && policy != nullptr) {
-    if (waits && is_full(queue, policy->spec)) {
-      return tell(queue, entry.arrival, Word::kFull);
-    }
-    if (is_hopeless(queue, entry, policy->spec, now)) {
-      COVERED("a request cannot get its turn in time");
-      return tell(queue, entry.arrival, Word::kHopeless);
+    if (!lets_in(queue, entry, now)) {
+      return;
     }
     if (queue.missing > 0) {
       queue.newcomers.push_back(entry.arrival);
     }
   }
   queue.line.put(entry);
+}
+
+bool QueueServer::lets_in(const Queue& queue, const Entry& entry, Instant now) {
+  const ConfigRecord* const policy = policy_of(queue);
+  if (policy != nullptr && entry.state == TurnState::kWaiting && is_full(queue, policy->spec)) {
+    tell(queue, entry.arrival, Word::kFull);
+    return false;
+  }
+  if (policy != nullptr && is_hopeless(queue, entry, policy->spec, now)) {
+    COVERED("a request cannot get its turn in time");
+    tell(queue, entry.arrival, Word::kHopeless);
+    return false;
+  }
+  return true;
 }
 
 void QueueServer::await_mover(const QueuePlace& place, Instant now) {
@@ -493,11 +503,17 @@ bool QueueServer::is_hopeless(const Queue& queue, const Entry& entry,
 
 void QueueServer::end_gathering(Queue& queue, Instant now) {
   completed_ = std::exchange(queue.missing, 0) > 0 || completed_;
+  // The newcomers were judged before all earlier places were back, so they come once more.
+  std::vector<Entry> newcomers;
   for (const QueueArrival arrival : std::exchange(queue.newcomers, {})) {
-    const Entry* const entry = queue.line.find(arrival);
-    const ConfigRecord* const policy = policy_of(queue);
-    if (entry != nullptr && policy != nullptr && is_hopeless(queue, *entry, policy->spec, now)) {
-      send_away(queue, arrival);
+    if (const Entry* const entry = queue.line.find(arrival)) {
+      newcomers.push_back(*entry);
+      queue.line.erase(arrival);
+    }
+  }
+  for (const Entry& entry : newcomers) {
+    if (lets_in(queue, entry, now)) {
+      queue.line.put(entry);
     }
   }
 }

@@ -174,6 +174,8 @@ class QueueServer {
   // Until the bucket has enough for a stalled request and all before it.
   [[nodiscard]] Duration stalled_for(const Queue& queue, const Entry& entry,
                                      const ConfigRecord& policy, Instant now);
+  // Whether a newcomer has room and hope. Otherwise its node is told.
+  bool lets_in(const Queue& queue, const Entry& entry, Instant now);
   void end_gathering(Queue& queue, Instant now);
   [[nodiscard]] bool is_full(const Queue& queue, const bucket::LimitSpec& policy) const;
   void take_place(const QueuePlace& place, Duration farthest, Instant now);
