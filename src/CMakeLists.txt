@@ -15,7 +15,10 @@ if(CMAKE_BUILD_TYPE STREQUAL Release AND NOT BRIGADE_STATIC)
     target_compile_options(brigade_${room} PRIVATE -O0)
   endforeach()
   # Of several copies of a template the linker takes the first, so optimised objects go first.
-  foreach(part node_hot wire_hot api_hot app_hot net_hot raft_hot storage_hot node api envoy)
+  add_library(brigade_templates OBJECT program/library_templates.cc)
+  target_compile_options(brigade_templates PRIVATE -O2)
+  foreach(part templates node_hot wire_hot api_hot app_hot net_hot raft_hot storage_hot bucket_hot node api envoy wire net storage raft
+               gossip bucket base)
     target_sources(brigade PRIVATE $<TARGET_OBJECTS:brigade_${part}>)
   endforeach()
 endif()
