@@ -511,22 +511,37 @@ bool LocalLimits::lends(ShardId shard) const {
 
 // Where there are more than kDemandsMax, half of them are chosen by their load: first those whose
 // demand changed, by how much is asked for, then those that have any. The others are those that are
-// due, then those that were not reported for longest, so that each has its turn.
+// due, then those that were not reported for longest, so that each has its turn. Limits that have
+// nothing new to say take turns in a smaller room, so that an idle node does bounded work.
 std::vector<DemandReport> LocalLimits::demands(ShardId shard, Instant now) {
   struct Candidate {
     Rate moved;
     bool idle = false;
+    bool quiet = false;
     std::tuple<bool, TimePoint, std::size_t> turn;  // the lowest is next; ends with its position
   };
   std::vector<Candidate> candidates;
+  std::vector<decltype(Candidate::turn)> quiet_turns;
   for (std::size_t i = 0; i < buckets_.size(); ++i) {
     if (const Bucket& one = buckets_[i]; one.shard == shard) {
       const Rate offered = one.limit->offered(now);
+      const bool moved = one.limit->load_moved(now);
       candidates.push_back(
-          {.moved = one.limit->load_moved(now) ? offered + Rate::nano_per_second(1) : Rate{},
+          {.moved = moved ? offered + Rate::nano_per_second(1) : Rate{},
            .idle = offered == Rate{},
+           .quiet = offered == Rate{} && !moved && !one.report_due && !one.limit->is_awake(),
            .turn = {!one.report_due, one.limit->reported_at(), i}});
+      if (candidates.back().quiet) {
+        quiet_turns.push_back(candidates.back().turn);
+      }
     }
+  }
+  if (const std::size_t room = std::max(kQuietDemands, kDemandsMax / node_.config.shards);
+      quiet_turns.size() > room) {
+    const auto beyond = quiet_turns.begin() + static_cast<std::ptrdiff_t>(room);
+    std::nth_element(quiet_turns.begin(), beyond, quiet_turns.end());
+    std::erase_if(candidates,
+                  [&](const Candidate& one) { return one.quiet && one.turn >= *beyond; });
   }
   if (candidates.size() > kDemandsMax) {
     const auto first_half = candidates.begin() + kDemandsMax / 2;

@@ -70,6 +70,8 @@ struct ServedLimit {
 class LocalLimits {
  public:
   static constexpr std::size_t kDemandsMax = 256;
+  // Of unused limits, all shards together get kDemandsMax, and each at least so many.
+  static constexpr std::size_t kQuietDemands = 16;
 
   // `sessions` must outlive this.
   LocalLimits(const NodeContext& node, Sessions& sessions);

@@ -32,7 +32,7 @@ class SessionClient {
  public:
   using Buckets = std::map<LedgerId, ShareBucket*>;
   // A renewal confirms so many of the buckets that hold rights, in rotation.
-  static constexpr std::size_t kConfirmedMax = 256;
+  static constexpr std::size_t kConfirmedMax = 16;
 
   // `start`: how often this node was started, this process included. `linger`: how long after its
   // end what it gave may still be used; such a session is never returned, it runs out.

@@ -126,6 +126,7 @@ class SharedLimit {
   // What the shard's leader should know; `load_moved` when it is worth telling ahead of time.
   DemandReport report(Instant now);
   [[nodiscard]] bool load_moved(Instant now) { return demand_.moved(now.slow); }
+  [[nodiscard]] bool is_awake() const { return awake_; }
   [[nodiscard]] TimePoint reported_at() const { return demand_.reported_at(); }
   [[nodiscard]] FreeReport free_report(Instant now);
   [[nodiscard]] BucketReport bucket_report(Instant now);

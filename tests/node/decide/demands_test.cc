@@ -19,12 +19,12 @@ std::string name_of(std::size_t i) {
   return "limit-" + std::to_string(i);
 }
 
-// A node without replicas; the test is the leader of its only shard.
+// A node without replicas; the test is the leader of its shards.
 class Lodger {
  public:
-  Lodger()
-      : node_({.id = NodeId(1), .boot = kBoot, .name = "n1", .shards = 1}, codec_, base::Prng(1),
-              now()) {
+  explicit Lodger(std::uint32_t shards = 1)
+      : node_({.id = NodeId(1), .boot = kBoot, .name = "n1", .shards = shards}, codec_,
+              base::Prng(1), now()) {
     node_.seen({.id = kLeader, .name = "n2", .live = true}, now());
     for (int i = 0; i < 400 && reports().empty(); ++i) {
       run(10);
@@ -58,7 +58,7 @@ class Lodger {
       node_.received(
           kLeader,
           OpenSessionReply{
-              .shard = ShardId(0), .boot = kBoot, .attempt = open->attempt, .account = Account(5)},
+              .shard = open->shard, .boot = kBoot, .attempt = open->attempt, .account = Account(5)},
           now());
     } else if (const auto* load = std::get_if<LoadNotice>(&message)) {
       reports_.push_back({load->report.ledger.limit});
@@ -72,7 +72,7 @@ class Lodger {
         }
         CHECK(told.size() == renew->demands.size());
       }
-      RenewReply reply{.shard = ShardId(0),
+      RenewReply reply{.shard = renew->shard,
                        .account = renew->account,
                        .boot = kBoot,
                        .sent = renew->sent,
@@ -81,6 +81,9 @@ class Lodger {
                        .config_version = Version(1)};
       if (!renew->config_known) {
         for (std::size_t i = 0; i < kLimits; ++i) {
+          if (ShardMap::home_of(name_of(i), node_.config().shards) != renew->shard) {
+            continue;
+          }
           bucket::LimitSpec spec;
           spec.name = name_of(i);
           spec.rate = Rate::per_second(1000);
@@ -108,6 +111,20 @@ TEST_CASE("a renewal tells of a bounded number of limits, and each gets its turn
   REQUIRE(lodger.reports().size() >= 2);
   for (const auto& report : lodger.reports()) {
     CHECK(report.size() <= LocalLimits::kDemandsMax);
+    told.insert(report.begin(), report.end());
+  }
+  CHECK(told.size() == kLimits);
+}
+
+TEST_CASE("unused limits take turns in a room that all shards share") {
+  constexpr std::uint32_t kShards = 8;
+  Lodger lodger(kShards);
+  lodger.run(3000);
+  lodger.reports().clear();
+  lodger.run(3000);
+  std::set<std::string> told;
+  for (const auto& report : lodger.reports()) {
+    CHECK(report.size() <= LocalLimits::kDemandsMax / kShards);
     told.insert(report.begin(), report.end());
   }
   CHECK(told.size() == kLimits);

@@ -115,6 +115,7 @@ void SlotControllers::detach(const LedgerId& ledger) {
 }
 
 void SlotControllers::follow(TimePoint now) {
+  may_have_any_ = true;
   std::vector<LedgerId> gone;
   for (auto& [name, limit] : limits_) {
     const ConfigRecord* config = store_.limit(name);
@@ -232,11 +233,15 @@ void SlotControllers::inherit(const HandedSlots& handed, TimePoint now) {
 
 std::vector<AdaptStatus> SlotControllers::statuses(TimePoint now, std::string_view only) const {
   std::vector<AdaptStatus> all;
+  if (!std::exchange(may_have_any_, may_have_any_ && !only.empty())) {
+    return all;
+  }
   for (const auto& [name, config] : all_or_only(store_.limits(), only)) {
     const bucket::LimitSpec& spec = config.spec;
     if (!spec.adapts_slots()) {
       continue;
     }
+    may_have_any_ = true;
     std::optional<AdaptStatus> status;
     const auto add = [&, &limit = name](const SlotController& slots) {
       const AdaptStatus one{

@@ -86,6 +86,8 @@ class SlotControllers {
   const TokenStore& store_;
   std::map<std::string, Limit, std::less<>> limits_;
   std::list<LedgerId> idle_keys_;  // in the order in which they make room
+  // False spares the walk through all limits, which an idle node would make every second.
+  mutable bool may_have_any_ = true;
 };
 
 // The entries of a map by limit: all, or that of `only` if it is not empty.
