@@ -646,6 +646,7 @@ paths:
       x-permission: read
       parameters:
         - {name: limit, in: query, description: Only this limit., schema: {type: string}}
+        - {name: key, in: query, description: Only this key. It needs `limit`., schema: {type: string}}
       responses:
         "200":
           description: An entry for each key and limit.

@@ -344,6 +344,17 @@ std::string new_keys_text(std::size_t count) {
                           (count == 1 ? " key is" : " keys are") + " new, with no plan so far\n";
 }
 
+// The keys of a small file, or none if all must be read. A key that reads as a number is compared
+// with all known keys.
+std::vector<std::string> keys_to_look_up(const recording::PlanFile& file) {
+  constexpr std::size_t kLookedUpMax = 20;
+  const auto is_number = [](const std::string& key) { return !recording::numbers_in(key).empty(); };
+  if (file.keys->size() > kLookedUpMax || std::ranges::any_of(*file.keys, is_number)) {
+    return {};
+  }
+  return {file.keys->begin(), file.keys->end()};
+}
+
 int refuse_import(const base::Error& mistakes) {
   return tell(failed_file({mistakes.message + "\nnothing was changed"}));
 }
@@ -360,7 +371,7 @@ int import_plans(const NodeFlags& flags, const WantedImport& wanted) {
     return refuse_import(file.error());
   }
   ClusterPlans plans;
-  if (fetch_plans(flags, plans) != kOk) {
+  if (fetch_plans(flags, plans, keys_to_look_up(*file)) != kOk) {
     return kFailed;
   }
   PlanComparison comparison(plans, *file, input.name());

@@ -149,8 +149,7 @@ std::pair<std::string, std::string> key_cells(const std::string& key) {
 
 }  // namespace
 
-int fetch_plans(NodeFlags flags, ClusterPlans& plans, bool complains) {
-  flags.as_json = flags.as_json && complains;
+int fetch_plans(const NodeFlags& flags, ClusterPlans& plans, std::span<const std::string> keys) {
   const auto keep_limits = [&](const std::string& answer) {
     auto limits = api::read_served_limits(answer, "the node's answer");
     if (limits) {
@@ -158,20 +157,26 @@ int fetch_plans(NodeFlags flags, ClusterPlans& plans, bool complains) {
     }
     return limits ? Outcome() : failed_file(limits.error());
   };
-  int code = run(flags, {.ask = {.target = "/v1/limits?format=yaml"},
-                         .show_raw = keep_limits,
-                         .complains = complains});
+  int code = run(flags, {.ask = {.target = "/v1/limits?format=yaml"}, .show_raw = keep_limits});
   std::erase_if(plans.limits, [](const bucket::LimitSpec& one) { return !one.per_key; });
   std::ranges::sort(plans.limits, {}, &bucket::LimitSpec::name);
   // One answer about all limits could be too large.
   for (const bucket::LimitSpec& limit : plans.limits) {
-    if (json answer; code == kOk && !limit.plans.empty()) {
-      code = fetch(flags, {.target = "/v1/plans?limit=" + percent_encoded(limit.name)}, answer,
-                   complains);
+    const std::string target = "/v1/plans?limit=" + percent_encoded(limit.name);
+    for (std::size_t i = 0; code == kOk && !limit.plans.empty() && (i == 0 || i < keys.size());
+         ++i) {
+      json answer;
+      code = fetch(flags,
+                   {.target = keys.empty() ? target : target + "&key=" + percent_encoded(keys[i])},
+                   answer);
       add_plan_entries(answer, limit, plans.entries);
     }
   }
-  std::ranges::stable_sort(plans.entries, {}, &PlanEntry::key);
+  // A node of 0.4.0 lists all keys, whichever it is asked for.
+  const auto identity = [](const PlanEntry& one) { return std::tie(one.key, one.limit); };
+  std::ranges::stable_sort(plans.entries, {}, identity);
+  plans.entries.erase(std::ranges::unique(plans.entries, {}, identity).begin(),
+                      plans.entries.end());
   return code;
 }
 

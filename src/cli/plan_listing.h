@@ -14,8 +14,9 @@ struct ClusterPlans {
   std::vector<bucket::LimitSpec> limits = {};  // those with `per: key`, by name
   std::vector<node::PlanEntry> entries = {};   // of those with plans, by key and limit
 };
-// Returns the exit code. It tells a failure if it `complains`.
-int fetch_plans(NodeFlags flags, ClusterPlans& plans, bool complains = true);
+// Returns the exit code. With `keys`, the entries of other keys may be left out.
+int fetch_plans(const NodeFlags& flags, ClusterPlans& plans,
+                std::span<const std::string> keys = {});
 
 // A row for each key, or more if its limits differ.
 std::string plans_table(const ClusterPlans& plans);

@@ -116,9 +116,13 @@ std::variant<AdminCall, HttpResponse> list_plans_call(const HttpRequest& request
   if (!percent_decoded(request.query)) {
     return bad_request("the query is not percent-encoded");
   }
-  return AdminCall{
-      .request = node::ListPlans{.limit = query_value(request.query, "limit").value_or("")},
-      .render = rendered<node::PlanList>(&plans_response)};
+  node::ListPlans wanted{.limit = query_value(request.query, "limit").value_or(""),
+                         .key = query_value(request.query, "key").value_or("")};
+  if (wanted.limit.empty() && !wanted.key.empty()) {
+    return bad_request("key: expected it only with `limit`");
+  }
+  return AdminCall{.request = std::move(wanted),
+                   .render = rendered<node::PlanList>(&plans_response)};
 }
 
 base::Result<PlanImport> read_plan_import(std::string_view body) {

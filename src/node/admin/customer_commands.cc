@@ -45,11 +45,13 @@ PlanEntry plan_entry_of(const KeyRecord& key, bucket::Window window) {
 class ListPlansCommand final : public KeyListingCommand {
  public:
   ListPlansCommand(AdminContext& context, ListPlans request)
-      : KeyListingCommand(context), limit_(std::move(request.limit)) {}
+      : KeyListingCommand(context),
+        limit_(std::move(request.limit)),
+        key_(std::move(request.key)) {}
 
   std::optional<Refusal> start(Ticket ticket, Instant now) override {
     SurveyRequest survey{.ticket = ticket, .keys = true, .partial = true};
-    survey.only.limit = limit_;
+    survey.only = context_.keys().only({.limit = limit_, .key = key_});
     start_survey(std::move(survey), now);
     return std::nullopt;
   }
@@ -76,6 +78,7 @@ class ListPlansCommand final : public KeyListingCommand {
   std::optional<AdminReply> listed(Instant /*now*/) override { return std::move(list_); }
 
   std::string limit_;
+  std::string key_;
   PlanList list_;
 };
 

@@ -199,6 +199,7 @@ struct ListOverrides {
 // The keys that have a plan, a calendar or a block, of one limit or of all.
 struct ListPlans {
   std::string limit = {};
+  std::string key = {};  // only this one; it needs a limit
 };
 struct PlanEntry {
   std::string limit;
