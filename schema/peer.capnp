@@ -526,6 +526,7 @@ struct SurveyRequest {
   onlyOverrides @13 :Bool;
   bans @14 :Bans.BansQuery;  # null: none are asked for
   notices @15 :Counters.NoticesQuery;  # null: none
+  onlyDeclared @16 :Bool;
 }
 
 struct SurveyReply {

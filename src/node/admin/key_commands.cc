@@ -73,7 +73,7 @@ void add_wanted_keys(const KeyLimits& keys, const SurveyRequest& request, Survey
   const std::size_t room =
       request.keys_per_shard == 0 ? SIZE_MAX : kSendCost * request.keys_per_shard;
   std::size_t used = 0;
-  keys.walk(std::max(only, request.keys_from), [&](const KeyRecord& one) {
+  const auto add = [&](const KeyRecord& one) {
     if (!only.limit.empty() && one.id.limit != only.limit) {
       return false;
     }
@@ -87,7 +87,8 @@ void add_wanted_keys(const KeyLimits& keys, const SurveyRequest& request, Survey
       reply.keys.push_back(one);
     }
     return true;
-  });
+  };
+  keys.walk(std::max(only, request.keys_from), add, request.only_declared);
 }
 
 std::optional<Refusal> mistake_in_key(const std::string& limit, const bucket::LimitSpec* spec) {

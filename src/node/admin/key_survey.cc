@@ -18,12 +18,13 @@ std::uint32_t KeySurvey::page_size(std::uint32_t shards) {
   return std::max<std::uint32_t>(kKeysPerPage / shards, 64);
 }
 
-void KeySurvey::start(std::set<std::string> limits, bool only_overrides, Instant now) {
+void KeySurvey::start(std::set<std::string> limits, const SurveyRequest& filter, Instant now) {
   limits_ = std::move(limits);
   silent_.clear();
   request_ = {.keys = true, .partial = true};
   request_.keys_per_shard = page_size(node_.config.shards);
-  request_.only_overrides = only_overrides;
+  request_.only_overrides = filter.only_overrides;
+  request_.only_declared = filter.only_declared;
   if (limits_.size() == 1) {
     request_.only.limit = *limits_.begin();
   }
@@ -119,8 +120,7 @@ std::optional<AdminReply> KeyListingCommand::surveyed(Instant now) {
   const Surveys& replies = survey_.replies();
   if (std::ranges::any_of(replies, [](const auto& one) { return one.second.has_more_keys(); })) {
     const std::string& limit = asked_.only.limit;
-    pages_.start(limit.empty() ? std::set<std::string>() : std::set{limit}, asked_.only_overrides,
-                 now);
+    pages_.start(limit.empty() ? std::set<std::string>() : std::set{limit}, asked_, now);
     return std::nullopt;
   }
   for (const auto& [member, reply] : replies) {

@@ -25,8 +25,9 @@ class KeySurvey {
   // `timer` must outlive this.
   KeySurvey(const NodeContext& node, CommandTimer& timer) : node_(node), timer_(timer) {}
 
-  // Reads the keys of these limits, or without any, of all limits.
-  void start(std::set<std::string> limits, bool only_overrides, Instant now);
+  // Reads the keys of these limits, or without any, of all limits. `filter` says which of them may
+  // be left out.
+  void start(std::set<std::string> limits, const SurveyRequest& filter, Instant now);
   void on_reply(const SurveyReply& reply);
   // Returns the next page once every shard has answered it, or the time for it is up.
   // Requires: running().

@@ -184,7 +184,7 @@ bool LimitOperation::catch_up(Instant now) {
   std::set<std::string> keyed = plan_.keyed_limits();
   begin(keyed.empty() ? Step::kCompare : Step::kSurvey, kEntryPatience, now);
   if (!keyed.empty()) {
-    keys_.start(std::move(keyed), false, now);
+    keys_.start(std::move(keyed), {.only_declared = !plan_.concerns_customers()}, now);
   }
   return true;
 }

@@ -7,7 +7,7 @@
 #include "bucket/limit_defaults.h"
 #include "bucket/limit_kind.h"
 #include "node/admin/survey_step.h"
-#include "node/admin/version_check.h"
+#include "node/cluster/version_check.h"
 #include "node/shard/replica.h"
 #include "node/types/key_space.h"
 
@@ -75,6 +75,17 @@ std::set<std::string> LimitPlan::keyed_limits() const {
     }
   }
   return names;
+}
+
+bool LimitPlan::concerns_customers() const {
+  return std::ranges::any_of(request_.limits, [&](const bucket::LimitSpec& after) {
+    const auto is_lost = [&](const bucket::Plan& plan) {
+      return after.plans.find(plan.name) == nullptr;
+    };
+    const auto before = served_.find(after.name);
+    return before != served_.end() &&
+           (!after.keys.empty() || std::ranges::any_of(before->second.spec.plans.list(), is_lost));
+  });
 }
 
 void LimitPlan::heard(std::vector<KeyRecord> keys) {

@@ -63,6 +63,9 @@ class LimitPlan {
   // The limits of the request that may have keys with terms now. Only the leaders of their shards
   // know those.
   [[nodiscard]] std::set<std::string> keyed_limits() const;
+  // Whether the plans that were set by hand matter too: a limit loses a plan, or declares keys,
+  // which need room beside them.
+  [[nodiscard]] bool concerns_customers() const;
   void heard(std::vector<KeyRecord> keys);
   // The leaders of these shards have not told all of their keys.
   void missed(const std::set<ShardId>& shards) { silent_ = shards; }

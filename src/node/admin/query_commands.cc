@@ -13,7 +13,7 @@
 #include "node/admin/lifecycle.h"
 #include "node/admin/limit_views.h"
 #include "node/admin/limits_gate.h"
-#include "node/admin/version_check.h"
+#include "node/cluster/version_check.h"
 #include "node/decide/local_limits.h"
 
 namespace brigade::node {
@@ -45,7 +45,7 @@ class StatusCommand final : public KeyListingCommand {
  private:
   void ask_members(Instant now) {
     SurveyRequest survey{.ticket = ticket_};
-    survey.keys = request_.keys;
+    survey.keys = survey.only_declared = request_.keys;
     survey.only.limit = request_.limit;
     survey.partial = chosen_ || !request_.buckets;
     if (ranking_) {

@@ -10,7 +10,7 @@
 #include "node/admin/restore_plan.h"
 #include "node/admin/served_versions.h"
 #include "node/admin/survey_step.h"
-#include "node/admin/version_check.h"
+#include "node/cluster/version_check.h"
 #include "node/decide/local_limits.h"
 #include "node/decide/sessions.h"
 

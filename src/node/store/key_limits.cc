@@ -1,6 +1,7 @@
 #include "node/store/key_limits.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "bucket/key_policy.h"
 #include "node/types/key_layers.h"
@@ -80,6 +81,9 @@ void KeyLimits::put(const KeyRecord& record, const ConfigRecord& limit) {
   one.record = record;
   keys.all.insert(key);
   keys.with_terms += has_terms(record) ? 1 : 0;
+  if (record.declared || has_terms(record)) {
+    keys.declared.insert(key);
+  }
   if (record.has_own_policy()) {
     one.own = std::make_shared<const ConfigRecord>(
         ConfigRecord{.spec = policy_of(record, limit.spec), .version = record.version});
@@ -107,6 +111,7 @@ void KeyLimits::erase(const KeyHash& key) {
   OfLimit& keys = limit->second;
   keys.all.erase(key);
   keys.own.erase(key);
+  keys.declared.erase(key);
   keys.with_terms -= has_terms(record) ? 1 : 0;
   if (const std::size_t plan = found->second.plan; !found->second.own && --plans_[plan].keys == 0) {
     plans_[plan].policy.reset();
@@ -145,26 +150,11 @@ bool KeyLimits::loses_or_regains_plan(std::string_view limit, const bucket::Plan
          });
 }
 
-std::vector<KeyHash> KeyLimits::all_of(std::string_view limit) const {
+std::vector<KeyHash> KeyLimits::keys_in(std::string_view limit,
+                                        std::set<KeyHash> OfLimit::* which) const {
   const auto found = by_limit_.find(limit);
-  return found == by_limit_.end()
-             ? std::vector<KeyHash>()
-             : std::vector<KeyHash>(found->second.all.begin(), found->second.all.end());
-}
-
-std::vector<KeyHash> KeyLimits::of(std::string_view limit) const {
-  const auto found = by_limit_.find(limit);
-  return found == by_limit_.end()
-             ? std::vector<KeyHash>()
-             : std::vector<KeyHash>(found->second.own.begin(), found->second.own.end());
-}
-
-void KeyLimits::visit_own_records(const RecordVisit& visit) const {
-  for (const auto& [limit, keys] : by_limit_) {
-    for (const KeyHash& key : keys.own) {
-      visit(*record(key));
-    }
-  }
+  return found == by_limit_.end() ? std::vector<KeyHash>()
+                                  : std::ranges::to<std::vector>(found->second.*which);
 }
 
 bool KeyLimits::visit_plan_records(RecordPosition::Bucket& from, std::size_t& most,

@@ -54,15 +54,23 @@ class KeyLimits {
   [[nodiscard]] bool loses_or_regains_plan(std::string_view limit,
                                            const bucket::Plans& plans) const;
 
-  // The keys of this limit, in the same order on every replica: all of them, or those with a policy
-  // of their own.
-  [[nodiscard]] std::vector<KeyHash> all_of(std::string_view limit) const;
-  [[nodiscard]] std::vector<KeyHash> of(std::string_view limit) const;
+  // The keys of this limit, in the same order on every replica: all of them, those with a policy
+  // of their own, or those that are declared or have terms of their own.
+  [[nodiscard]] std::vector<KeyHash> all_of(std::string_view limit) const {
+    return keys_in(limit, &OfLimit::all);
+  }
+  [[nodiscard]] std::vector<KeyHash> of(std::string_view limit) const {
+    return keys_in(limit, &OfLimit::own);
+  }
+  [[nodiscard]] std::vector<KeyHash> declared_of(std::string_view limit) const {
+    return keys_in(limit, &OfLimit::declared);
+  }
   // Visits the records from there on, by limit and hash, until `visit(record)` returns false.
+  // `only_declared`: as in SurveyRequest.
   template <class Visit>
-  void walk(const LedgerId& from, const Visit& visit) const {
+  void walk(const LedgerId& from, const Visit& visit, bool only_declared = false) const {
     for (auto limit = by_limit_.lower_bound(from.limit); limit != by_limit_.end(); ++limit) {
-      const std::set<KeyHash>& keys = limit->second.all;
+      const std::set<KeyHash>& keys = only_declared ? limit->second.declared : limit->second.all;
       auto key = limit->first == from.limit ? keys.lower_bound(from.key) : keys.begin();
       for (; key != keys.end(); ++key) {
         if (!visit(*record(*key))) {
@@ -72,7 +80,14 @@ class KeyLimits {
     }
   }
   // Visits the records of keys with a policy of their own.
-  void visit_own_records(const RecordVisit& visit) const;
+  template <class Visit>
+  void visit_own_records(const Visit& visit) const {
+    for (const auto& [limit, keys] : by_limit_) {
+      for (const KeyHash& key : keys.own) {
+        visit(*record(key));
+      }
+    }
+  }
   // Visits those of keys with a plan from there on, and counts `most` down. False: no others
   // follow.
   bool visit_plan_records(RecordPosition::Bucket& from, std::size_t& most,
@@ -114,9 +129,12 @@ class KeyLimits {
   struct OfLimit {
     std::set<KeyHash> all;
     std::set<KeyHash> own;
+    std::set<KeyHash> declared;                // or with terms of their own
     std::size_t with_terms = 0;                // in force, or beneath a plan
     std::map<std::string, std::size_t> plans;  // that its keys name, with their places in plans_
   };
+  [[nodiscard]] std::vector<KeyHash> keys_in(std::string_view limit,
+                                             std::set<KeyHash> OfLimit::* which) const;
   // Counts one more key of the plan, and returns its place.
   std::size_t use_plan(OfLimit& keys, const std::string& plan, const ConfigRecord& limit);
   [[nodiscard]] const One* look_up(const KeyHash& key) const {

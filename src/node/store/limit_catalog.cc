@@ -107,7 +107,7 @@ std::vector<KeyChange> LimitCatalog::key_changes(const Configure& command, const
     }
   }
   for (const std::string& limit : command.keys_of) {
-    for (const KeyHash& key : key_limits_.all_of(limit)) {
+    for (const KeyHash& key : key_limits_.declared_of(limit)) {
       const KeyRecord& known = *key_limits_.record(key);
       if (known.declared && !declared.contains(key)) {
         all.push_back({.act = KeyChange::Act::kDeclare, .id = known.id, .key = known.key});

@@ -434,11 +434,11 @@ struct SurveyRequest {
   std::string users = {};         // also the largest users of this limit
   std::int64_t users_since_ms = 0;
   BansQuery bans = {};
-  // A page of the keys: so many of each shard, from there on. 0: all.
-  std::uint32_t keys_per_shard = 0;
+  std::uint32_t keys_per_shard = 0;  // in a page, which begins at `keys_from`; 0: all
   LedgerId keys_from = {};
   bool only_overrides = false;  // keys without an override may be left out
   NoticesQuery notices = {};
+  bool only_declared = false;  // undeclared keys without terms of their own may be left out
 };
 struct BucketReport {
   LedgerId ledger;

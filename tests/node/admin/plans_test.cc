@@ -271,6 +271,27 @@ TEST_CASE("more overrides than fit into a page are all listed") {
   CHECK(shop.put(planned({})).find("(and 4100 more name such a plan)") != std::string::npos);
 }
 
+TEST_CASE("a survey for declared keys passes no customer, and the plan of one is found alone") {
+  Shop shop;
+  shop.declare({planned({{"gold", terms(1000)}}, {on("acme", "gold")})});
+  Configure command;
+  for (const bucket::NamedKeyTerms& one : many_on("gold", 50)) {
+    const Override wanted{.limit = "api", .rule = {.terms = one.terms}, .key = one.key};
+    command.keys.push_back(KeyCommands({}, 1).set(wanted).command.keys.front());
+  }
+  const Override own{.limit = "api", .rule = {.terms = terms(5)}, .key = "own"};
+  command.keys.push_back(KeyCommands({}, 1).set(own).command.keys.front());
+  shop.log(command);
+  SurveyReply reply;
+  add_wanted_keys(shop.store().key_limits(), {.keys_per_shard = 3, .only_declared = true}, reply);
+  CHECK(reply.keys.size() == 2);
+  CHECK_FALSE(reply.has_more_keys());
+  const auto one = std::get<PlanList>(shop.admin(ListPlans{.limit = "api", .key = "acme"}));
+  REQUIRE(one.entries.size() == 1);
+  CHECK(one.entries.front().plan == "gold");
+  CHECK(std::get<PlanList>(shop.admin(ListPlans{.limit = "api", .key = "new"})).entries.empty());
+}
+
 TEST_CASE("keys with a plan take no place of those with terms of their own") {
   TokenStore store(ShardId(0), 1);
   Configure command{.limits = {planned({{"gold", terms(1000)}})}};

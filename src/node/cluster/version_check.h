@@ -5,7 +5,8 @@
 #include <optional>
 #include <string>
 
-#include "node/admin/admin_command.h"
+#include "node/cluster/outbox.h"
+#include "node/types/admin.h"
 
 namespace brigade::node {
 

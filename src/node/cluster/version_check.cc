@@ -1,4 +1,4 @@
-#include "node/admin/version_check.h"
+#include "node/cluster/version_check.h"
 
 #include <algorithm>
 
