@@ -181,6 +181,7 @@ struct StrictBatch {
     onlyCounts @13 :Bool;
     call @14 :Common.CallName;
     report @15 :Common.UseReport;  # null: it is none
+    joinsNext @16 :Bool;
   }
   struct Settle {
     ledger @0 :Common.LedgerId;
@@ -358,6 +359,7 @@ struct CheckState {
     counters @6;
     notices @7;
     windows @8;
+    refunds @9;
   }
 }
 

@@ -28,7 +28,6 @@ brigade_room(node
     admin/survey_responder.cc
     admin/survey_step.cc
     admin/transfer_receiver.cc
-    admin/version_check.cc
     allocator/fairness_meter.cc
     allocator/lender_index.cc
     allocator/planned_loads.cc
@@ -46,6 +45,7 @@ brigade_room(node
     cluster/members.cc
     cluster/overload_detector.cc
     cluster/replica_host.cc
+    cluster/version_check.cc
     decide/quota_limits.cc
     decide/refused_keys.cc
     decide/reservation_client.cc
@@ -77,7 +77,6 @@ brigade_room(node
     features/quotas/store/notice_feed.cc
     features/quotas/store/quota_changes.cc
     features/quotas/store/quota_records.cc
-    features/quotas/store/strict_calls.cc
     features/quotas/store/top_ups.cc
     features/quotas/store/v9/logged_buckets_windows.cc
     features/quotas/store/v9/usage_records.cc
@@ -198,6 +197,7 @@ brigade_room(node
     features/quotas/store/counter_table.cc
     features/quotas/store/counter_tables.cc
     features/quotas/store/quota_log.cc
+    features/quotas/store/strict_calls.cc
     leader/owner_path.cc
     leader/repeated_requests.cc
     leader/shard_leader.cc
@@ -212,9 +212,10 @@ brigade_room(node
     owner/strict_batches.cc
     shard/replica.cc
     store/logged_buckets.cc
-    store/pending_writes.cc
+    shard/record_pages.cc
     store/request_ids.cc
     store/strict_limits.cc
+    store/strict_refunds.cc
     features/sliding/store/sliding_windows.cc
     store/token_store.cc
     types/actions.cc

@@ -172,6 +172,8 @@ void Disk::Batch::write(base::ShardId group, const RecordWrite& write) {
   const std::string key = state_key(group, write.key);
   if (write.value) {
     put(store_.state, key, *write.value);
+  } else if (!write.until.empty()) {
+    keep(content_.DeleteRange(store_.state, key, state_key(group, write.until)));
   } else {
     erase(store_.state, key);
   }

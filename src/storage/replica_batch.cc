@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/endian.h"
+#include "node/shard/record_pages.h"
 
 namespace brigade::storage {
 namespace {
@@ -82,14 +83,15 @@ std::optional<std::map<base::ShardId, node::ReplicaSlot>> replica_slots(
 
 base::Result<node::ReplicaState> replica_state(GroupContents contents, const node::Codec& codec) {
   node::ReplicaState state{.raft = std::move(contents.raft), .records = {}};
-  state.records.reserve(contents.records.size());
-  for (Record& record : contents.records) {
-    const Record one = std::exchange(record, {});  // with millions of keys, both would need much
-    if (!codec.decode(one.value, state.records.emplace_back())) {
-      return base::Error{
-          "a record of the token store cannot be read: it was written by a newer version; start "
-          "that one again"};
-    }
+  node::StoredPairs stored;
+  stored.reserve(contents.records.size());
+  for (const Record& record : contents.records) {
+    stored.emplace_back(record.key, record.value);
+  }
+  if (!node::RecordPages::read(std::move(stored), codec, state)) {
+    return base::Error{
+        "a record of the token store cannot be read: it was written by a newer version; start "
+        "that one again"};
   }
   return state;
 }

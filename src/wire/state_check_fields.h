@@ -7,7 +7,7 @@
 namespace brigade::wire {
 
 void fields(auto io, Is<node::CheckState> auto& command) {
-  CHOICE(Part, command.from.part, node::RecordPosition::Part::kWindows, "part");
+  CHOICE(Part, command.from.part, node::RecordPosition::Part::kRefunds, "part");
   BITS(Key, command.from.key);
   STRUCT_BY(Bucket, command.from.bucket, ledger_fields);
   FIELD(PerKey, command.from.bucket.per_key);

@@ -25,6 +25,7 @@ void fields(auto io, Is<node::StrictTake> auto& take) {
   STRUCT_IF_ANY(Call, take.call);
   OPTIONAL(Report, take.report);
   FIELD_IF_ANY(Priority, take.priority);
+  FIELD(JoinsNext, take.joins_next);
 }
 
 void fields(auto io, Is<node::StrictSettle> auto& settle) {

@@ -77,6 +77,7 @@ brigade_test(node
     shard/endings_test.cc
     shard/held_requests_test.cc
     shard/late_copies_test.cc
+    shard/record_pages_test.cc
     shard/snapshot_test.cc
     shard/state_check_test.cc
     shard/upgrade_test.cc

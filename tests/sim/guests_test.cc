@@ -454,11 +454,14 @@ struct Peaks {
     for (const auto& [shard, group] : host.disk.groups) {
       std::size_t records = 0;
       std::size_t bytes = 0;
-      for (const auto& [key, record] : group.records) {
-        if (!key.starts_with(
-                'i')) {  // the ids of requests last ten minutes, which is 200 days here
+      const wire::StoreCodec codec;
+      node::ReplicaState stored;
+      REQUIRE(node::RecordPages::read({group.records.begin(), group.records.end()}, codec, stored));
+      for (const node::StateRecord& record : stored.records) {
+        // The ids of requests last ten minutes, which is 200 days here.
+        if (!std::holds_alternative<node::StrictIdRecord>(record)) {
           ++records;
-          bytes += record.size();
+          bytes += codec.encode(record).size();
         }
       }
       note("records", records);

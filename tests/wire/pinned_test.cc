@@ -35,7 +35,7 @@ constexpr std::array<std::uint64_t, 18> kCommands{
     14105109729952029675U,  // ReclaimSession
     4946776405984661898U,   // ChangeShares
     7022656700717452088U,   // Configure
-    6170239201729215909U,   // StrictBatch
+    4867474354997780991U,   // StrictBatch
     16420106736926620248U,  // SetOverride
     9397130507566348587U,   // ClearOverride
     12511222426665887916U,  // Handover
@@ -86,8 +86,8 @@ constexpr std::array<std::uint64_t, 51> kMessages{
     13846697379202387686U,  // LeaseReply
     10198062776379844808U,  // DecisionRequests
     9096294537944016886U,   // DecisionReplies
-    11840601967918987845U,  // ProposeRequest
-    10838362933983120524U,  // ProposeReply
+    3925374870061799941U,   // ProposeRequest
+    17481081761299417759U,  // ProposeReply
     14073997648783580514U,  // TransferRequest
     8782160568945710648U,   // TransferReply
     18245879247322500366U,  // SurveyRequest

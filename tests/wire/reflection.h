@@ -59,7 +59,7 @@ inline constexpr std::size_t kFields<bucket::CounterPast> = 5;
 template <>
 inline constexpr std::size_t kFields<node::SettlementRequest> = 14;
 template <>
-inline constexpr std::size_t kFields<node::StrictTake> = 14;
+inline constexpr std::size_t kFields<node::StrictTake> = 15;
 template <>
 inline constexpr std::size_t kFields<node::UsageRow> = 10;
 template <>

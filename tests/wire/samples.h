@@ -299,7 +299,7 @@ class Sampler {
   }
   void fill(node::StrictAnswer& value) {
     fill_fields(value);
-    value.is_late = false;  // never sent
+    value.is_late = value.spared = false;  // never sent
     value.call = 0;
     value.costlier = false;
   }

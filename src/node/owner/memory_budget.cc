@@ -10,8 +10,7 @@ namespace {
 constexpr std::size_t kRequestIdBytes = 100;
 // With its places in three indexes.
 constexpr std::size_t kReservationBytes = sizeof(Reservation) + 8 * MemoryUse::kNodeBytes;
-constexpr std::size_t kRefundsBytes =
-    sizeof(LedgerId) + sizeof(StrictRefundsRecord) + MemoryUse::kNodeBytes;
+constexpr std::size_t kRefundsBytes = StrictRefunds::kRecordBytes;
 constexpr std::size_t kMarkBytes = sizeof(SlotMarks::ByHolder::value_type) + MemoryUse::kNodeBytes;
 constexpr std::size_t kBanBytes = sizeof(BanRecord) + 3 * MemoryUse::kNodeBytes;
 

@@ -10,8 +10,10 @@
 namespace brigade::node {
 namespace {
 
-// The records of many small entries are written together (protocol 6.7).
+// The records of many small entries are written together (protocol 6.7). The bound on their size
+// keeps that turn short.
 constexpr base::Duration kStateWaits = base::milliseconds(250);
+constexpr std::size_t kUnwrittenBytesMax = std::size_t{16} << 10U;
 
 }  // namespace
 
@@ -21,6 +23,7 @@ Replica::Replica(ReplicaConfig config, const Codec& codec, base::Prng rng,
       codec_(codec),
       core_(config_.raft, rng, state.raft, now.slow),
       store_(config_.shard, config_.shards, config_.rules.bug),
+      pages_(state.pages, config_.rules.bug),
       snapshot_sender_(config_.shard, codec, config_.snapshot_part),
       snapshot_receiver_(store_, codec),
       placement_(core_, store_, check_) {
@@ -181,6 +184,7 @@ void Replica::follow_calendar(const WallClock& clock, Instant now) {
 
 void Replica::apply_one(const raft::Entry& entry, Instant now) {
   uncompacted_bytes_ += entry.data.size();
+  unwritten_bytes_ += entry.data.size();
   // A leader that must first raise the version still needs the Handover afterwards.
   if (handover_ && handover_->index.next() < entry.id.index &&
       store_.meta().version >= kOldestVersion && config_.rules.bug != Bug::kStaleHandover) {
@@ -213,7 +217,7 @@ void Replica::apply_one(const raft::Entry& entry, Instant now) {
     return;
   }
   changed_ = true;
-  if (is_routine(command)) {
+  if (is_routine(command) && unwritten_bytes_ < kUnwrittenBytesMax) {
     state_due_ = std::min(due, now.slow + kStateWaits);
   }
   if (config_.rules.bug == Bug::kChangeMissed && std::holds_alternative<Configure>(command) &&
@@ -265,7 +269,8 @@ void Replica::write_state(Actions& out) {
   if (const auto hard = std::exchange(unwritten_commit_, std::nullopt)) {
     group.persists.push_back({.hard = hard});
   }
-  std::ranges::move(store_.take_writes(codec_), std::back_inserter(group.records));
+  pages_.take_writes(store_, codec_, group.records);
+  unwritten_bytes_ = 0;
   group.applied = core_.log().applied().value();
   state_due_ = base::kNever;
 }
@@ -311,6 +316,7 @@ void Replica::keep(raft::Persist persist, Actions& out) {
     COVERED("a replica starts over from a snapshot");
     SnapshotReceiver::State state = snapshot_receiver_.take();
     store_ = std::move(state.store);
+    pages_ = RecordPages({}, config_.rules.bug);
     group.state = std::move(state.packed);
     group.records.clear();
     state_due_ = base::kNever;

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "node/leader/shard_leader.h"
+#include "node/shard/record_pages.h"
 #include "node/shard/snapshot_receiver.h"
 #include "node/shard/snapshot_sender.h"
 #include "node/shard/state_check.h"
@@ -199,6 +200,7 @@ class Replica {
   const Codec& codec_;
   raft::Core core_;
   TokenStore store_;
+  RecordPages pages_;
   raft::Term term_;
   base::TimePoint leader_since_{};
   WallClock wall_clock_;
@@ -210,6 +212,7 @@ class Replica {
   std::uint64_t uncompacted_bytes_ = 0;
   // What the log can redo, and storage has not got yet: state until then, and the commit index.
   base::TimePoint state_due_ = base::kNever;
+  std::size_t unwritten_bytes_ = 0;  // of the entries whose state that is
   std::optional<raft::HardState> unwritten_commit_;
 
   SnapshotSender snapshot_sender_;

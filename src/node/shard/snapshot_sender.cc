@@ -14,7 +14,7 @@ constexpr base::Duration kAnswerPatience = base::seconds(1);
 constexpr base::Duration kStorePatience = base::seconds(30);
 constexpr int kTriesMax = 8;
 // Records that are read before it is looked at again how many bytes they are.
-constexpr std::size_t kReadAtOnce = 64;
+constexpr std::size_t kReadAtOnce = 512;
 
 }  // namespace
 

@@ -18,22 +18,7 @@ StateChecked StateCheck::look(const raft::EntryId& entry, const CheckState& chec
     was_undecided_ = std::exchange(undecided_, false);
   }
   next_ = check.from;
-  if (check.from.part == RecordPosition::Part::kOthers) {
-    // A walk passes all of these at once; which one is next is in the place of a key.
-    const std::uint64_t first = check.from.key.low;
-    std::uint64_t passed = 0;
-    const bool more = store.visit_records(next_, 0, [&](const StateRecord& record) {
-      if (passed >= first && passed < first + kRecords) {
-        add(record);
-      }
-      ++passed;
-    });
-    if (passed > first + kRecords) {
-      next_ = {.key = {.high = 0, .low = first + kRecords}};
-    } else if (!more) {
-      next_ = {};
-    }
-  } else if (!store.visit_records(next_, kRecords, add)) {
+  if (!store.visit_records(next_, kRecords, add)) {
     next_ = {};
   }
   at_ = entry.index;

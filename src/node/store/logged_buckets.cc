@@ -502,6 +502,10 @@ void LoggedBuckets::take_writes(const Codec& codec, std::vector<RecordWrite>& wr
 bool LoggedBuckets::visit_records(Position& from, std::size_t most,
                                   const RecordVisit& visit) const {
   auto named = limits_.map().lower_bound(TableId(from.limit, from.per_key));
+  // The table may have been erased since the last call.
+  if (named != limits_.end() && named->first != Name(from.limit, from.per_key)) {
+    from = {};
+  }
   for (bool begun = from.begun; named != limits_.end(); ++named, begun = false, from.key = {}) {
     const auto& [limit, per_key] = named->first;
     const bucket::KeyBuckets& keys = named->second.keys;

@@ -31,6 +31,7 @@ class RequestIds {
   RequestIds() : RequestIds(Most{}) {}
 
   [[nodiscard]] std::optional<StrictIdRecord> find(const KeyHash& id) const;
+  void prefetch(const KeyHash& id) const { ids_.prefetch(id); }
   // False when the id is known.
   bool add(const StrictIdRecord& record);
   // What this id was charged is given back, once: when that was. Nothing: it was not charged, and

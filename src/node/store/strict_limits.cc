@@ -16,6 +16,11 @@ Tokens strict_level(const StrictLimits::View& shard, const LedgerId& id, Tokens 
   return std::max(-debt, shard.buckets.level(id, shard.now));
 }
 
+StrictTake trial_of(StrictTake take) {
+  take.peek = true;
+  return take;
+}
+
 }  // namespace
 
 void StrictLimits::expire(std::size_t takes, const MetaRecord& meta) {
@@ -34,7 +39,17 @@ Outcome StrictLimits::apply(const StrictBatch& batch, const Context& shard) {
   Outcome outcome;
   outcome.answers.reserve(batch.takes.size());
   for (const StrictTake& take : batch.takes) {
-    outcome.answers.push_back(decide(take, shard));
+    ids_.prefetch(take.id);
+  }
+  for (std::span<const StrictTake> rest = batch.takes; !rest.empty();) {
+    const auto last =
+        std::ranges::find(rest.begin(), rest.end() - 1, false, &StrictTake::joins_next);
+    if (last == rest.begin()) {
+      outcome.answers.push_back(decide(*last, shard));
+    } else {
+      decide_jointly({rest.begin(), last + 1}, shard, outcome.answers);
+    }
+    rest = {last + 1, rest.end()};
   }
   outcome.settled.reserve(batch.settles.size());
   for (const StrictSettle& settle : batch.settles) {
@@ -53,7 +68,7 @@ void StrictLimits::forget_old_ids(std::size_t takes, const MetaRecord& meta) {
 void StrictLimits::drop_ids(ShardTime now, std::size_t most) {
   for (const StrictIdRecord& old : ids_.take_old(now, most)) {
     doubt_calls(old.applied);
-    writes_.drop(old);
+    id_writes_.drop(old);
   }
 }
 
@@ -61,12 +76,12 @@ void StrictLimits::put(const StrictIdRecord& record) {
   const auto before = ids_.find(record.id);
   if (before && before->applied != record.applied) {
     ids_.erase(record.id);
-    writes_.drop(*before);
+    id_writes_.drop(*before);
   }
   if (!ids_.add(record)) {
     ids_.update(record);
   }
-  writes_.touch(record);
+  id_writes_.touch(record);
 }
 
 void StrictLimits::remember(const std::vector<WaitedCall>& calls, const MetaRecord& meta) {
@@ -116,12 +131,12 @@ void StrictLimits::remember_reset(const KeyHash& id, const MetaRecord& meta) {
   forget_old_ids(0, meta);
   const StrictIdRecord done{.id = id, .applied = meta.stamp, .remaining = {}};
   ids_.add(done);
-  writes_.touch(done);
+  id_writes_.touch(done);
 }
 
 void StrictLimits::remember(const StrictIdRecord& id) {
   if (ids_.add(id)) {
-    writes_.touch(id);
+    id_writes_.touch(id);
   }
 }
 
@@ -268,6 +283,56 @@ std::optional<StrictAnswer> StrictLimits::preview(const StrictTake& take, const 
   return judged.answer;
 }
 
+bool StrictLimits::preview(std::span<const StrictTake> takes, const View& shard,
+                           std::vector<StrictAnswer>& answers) const {
+  const std::size_t before = answers.size();
+  for (const StrictTake& take : takes) {
+    std::optional<StrictAnswer> answer = preview(take, shard);
+    if (!answer && takes.size() > 1) {
+      answer = preview(trial_of(take), shard);
+      if (!answer || !answer->admitted) {
+        break;
+      }
+      answer->spared = true;
+    }
+    if (!answer) {
+      break;
+    }
+    answers.push_back(*answer);
+  }
+  const auto added = std::span(answers).subspan(before);
+  const bool is_known =
+      added.size() == takes.size() && (std::ranges::none_of(added, &StrictAnswer::spared) ||
+                                       !std::ranges::all_of(added, &StrictAnswer::admitted));
+  answers.resize(is_known ? answers.size() : before);
+  return is_known;
+}
+
+// A take whose trial is refused is still decided: it may give a notice, or repeat an admission. One
+// whose trial is admitted can yet be refused for its id, and then its node cancels the others.
+void StrictLimits::decide_jointly(std::span<const StrictTake> takes, const Context& shard,
+                                  std::vector<StrictAnswer>& answers) {
+  bool is_refused = false;
+  for (const StrictTake& take : takes) {
+    StrictAnswer& answer = answers.emplace_back(decide(trial_of(take), shard));
+    answer.spared = answer.admitted;
+    if (!answer.spared) {
+      answer = decide(take, shard);
+      is_refused = is_refused || !answer.admitted;
+    }
+  }
+  if (is_refused) {
+    COVERED("the log spares the other takes of a refused request");
+    return;
+  }
+  const auto added = std::span(answers).last(takes.size());
+  for (std::size_t i = 0; i < takes.size(); ++i) {
+    if (added[i].spared) {
+      added[i] = decide(takes[i], shard);
+    }
+  }
+}
+
 StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) {
   const KeyEngine found =
       engine_of(shard.catalog, shard.counters, take.ledger, take.key_text, take.only_counts);
@@ -332,7 +397,7 @@ void StrictLimits::charge(const StrictTake& take, const bucket::LimitSpec& spec,
   }
   if (!take.reserve && !is_clients(take.id) && take.cost > Tokens{} && !take.charge) {
     refunds.newer.amount += take.cost;
-    put_refunds(refunds);
+    refunds_.put(refunds);
   }
   remember_take(take, id, {}, answer, shard);
 }
@@ -374,29 +439,18 @@ void StrictLimits::remember_take(const StrictTake& take, const LedgerId& id,
 
 // ---- what may come back ----
 
-void StrictLimits::put_refunds(const StrictRefundsRecord& refunds) {
-  if (refunds.older.amount + refunds.newer.amount > Tokens{}) {
-    refunds_.insert_or_assign(refunds.id, refunds);
-    writes_.touch(refunds);
-  } else {
-    forget_refunds(refunds.id);
-  }
-}
-
-void StrictLimits::forget_refunds(const LedgerId& id) {
-  if (const auto found = refunds_.find(id); found != refunds_.end()) {
-    writes_.drop(found->second);
-    refunds_.erase(found);
-  }
+std::optional<StrictRefundsRecord> StrictLimits::refunds_of(const LedgerId& id,
+                                                            const Context& shard) const {
+  return refunds_.find(id, StrictRefunds::oldest(shard.buckets.version(), shard.now));
 }
 
 void StrictLimits::move_bucket(const LedgerId& from, const LedgerId& to) {
-  forget_refunds(from);
+  refunds_.forget(from);
   reservations_.move(from, to);
 }
 
 void StrictLimits::end_refunds(const LedgerId& id) {
-  forget_refunds(id);
+  refunds_.forget(id);
   reservations_.cut(id.limit, id.key, Tokens{});
 }
 
@@ -413,13 +467,7 @@ void StrictLimits::forget_limits(const std::set<std::string>& limits) {
     return;
   }
   reservations_.forget_limits([&](const std::string& name) { return limits.contains(name); });
-  std::erase_if(refunds_, [&](const auto& one) {
-    const bool gone = limits.contains(one.first.limit);
-    if (gone) {
-      writes_.drop(one.second);
-    }
-    return gone;
-  });
+  refunds_.forget_limits(limits);
 }
 
 // Level and all that is refundable must fit into the bucket (reservations.h), so before each change
@@ -428,12 +476,13 @@ void StrictLimits::forget_limits(const std::set<std::string>& limits) {
 // newer ones, and when they are eaten from too, nothing of the older ones is left.
 StrictRefundsRecord StrictLimits::cut_refundable(const LedgerId& id, Tokens burst,
                                                  const Context& shard) {
-  const auto found = refunds_.find(id);
-  StrictRefundsRecord refunds{.id = id,
-                              .older = {.from = shard.now, .amount = {}},
-                              .newer = {.from = shard.now, .amount = {}}};
-  if (found != refunds_.end()) {
-    refunds = found->second;
+  const Refundable none{.from = shard.now, .amount = {}};
+  StrictRefundsRecord refunds =
+      refunds_of(id, shard).value_or(StrictRefundsRecord{.id = id, .older = none, .newer = none});
+  // The ids of the older ones are gone by then, and StrictRefunds::oldest() relies on this.
+  if (shard.buckets.version() >= kShortRefundsVersion &&
+      refunds.newer.from + RequestIds::kWindow < shard.now) {
+    refunds.older = std::exchange(refunds.newer, none);
   }
   const Tokens level = strict_level(shard.view(), id);
   Tokens over = level + refunds.older.amount + refunds.newer.amount +
@@ -447,20 +496,20 @@ StrictRefundsRecord StrictLimits::cut_refundable(const LedgerId& id, Tokens burs
   if (over > Tokens{}) {
     refunds.older = {.from = refunds.newer.from,
                      .amount = std::max(Tokens{}, refunds.newer.amount - over)};
-    refunds.newer = {.from = shard.now, .amount = {}};
+    refunds.newer = none;
     reservations_.cut(id.limit, id.key, burst - level);
   }
-  put_refunds(refunds);
+  refunds_.put(refunds);
   return refunds;
 }
 
 // A settlement does not say which group its key has: it is the one with a record of the key.
 LedgerId StrictLimits::refunded_bucket(const LedgerId& ledger, const Context& shard) const {
   LedgerId id = shard.catalog.bucket_of(ledger);
-  if (id.limit == ledger.limit && !refunds_.contains(id)) {
+  if (id.limit == ledger.limit && !refunds_of(id, shard)) {
     for (const ConfigRecord& group : shard.catalog.key_groups().of(ledger.limit)) {
       id.limit = group.spec.name;
-      if (refunds_.contains(id)) {
+      if (refunds_of(id, shard)) {
         break;
       }
     }
@@ -472,7 +521,7 @@ LedgerId StrictLimits::refunded_bucket(const LedgerId& ledger, const Context& sh
 // only now, its id is known and nothing is charged.
 Settled StrictLimits::give_back(const StrictSettle& settle, const Context& shard) {
   const auto taken = ids_.give_back(settle.id, shard.now);
-  writes_.touch(*ids_.find(settle.id));
+  id_writes_.touch(*ids_.find(settle.id));
   if (const auto of_quota = QuotaLog(*this, shard).give_back(settle, taken)) {
     return *of_quota;
   }
@@ -481,7 +530,7 @@ Settled StrictLimits::give_back(const StrictSettle& settle, const Context& shard
   }
   const LedgerId id = refunded_bucket(settle.ledger, shard);
   const ConfigRecord* config = shard.catalog.limit(id.limit);
-  if (!taken || config == nullptr || !refunds_.contains(id)) {
+  if (!taken || config == nullptr || !refunds_of(id, shard)) {
     return {};
   }
   StrictRefundsRecord refunds = cut_refundable(id, config->spec.burst, shard);
@@ -491,7 +540,7 @@ Settled StrictLimits::give_back(const StrictSettle& settle, const Context& shard
                                                : refunds.newer.amount;
   const Tokens back = std::min(settle.cost, left);
   left -= back;
-  put_refunds(refunds);
+  refunds_.put(refunds);
   shard.buckets.put_back(id, back, shard.now);
   return {.conflict = false, .refunded = back};
 }
@@ -543,15 +592,17 @@ void StrictLimits::keep_reservations() {
     if (change.dropped) {
       const Reservation& gone = change.reservation;
       doubt_calls(gone.call.number != 0 && !gone.settled ? gone.since : ShardTime{0});
-      writes_.drop(change.reservation);
+      reservation_writes_.drop(change.reservation);
     } else {
-      writes_.touch(change.reservation);
+      reservation_writes_.touch(change.reservation);
     }
   }
 }
 
-bool StrictLimits::restore(const StrictRefundsRecord& record) {
-  return refunds_.emplace(record.id, record).second;
+void StrictLimits::take_writes(const Codec& codec, std::vector<RecordWrite>& writes) {
+  refunds_.writes().take(codec, writes);
+  id_writes_.take(codec, writes);
+  reservation_writes_.take(codec, writes);
 }
 
 bool StrictLimits::restore(const StrictIdRecord& record) {
@@ -561,7 +612,7 @@ bool StrictLimits::restore(const StrictIdRecord& record) {
   }
   // Storage may still have what was forgotten of an id that was used again since.
   COVERED("an id has two records in storage");
-  writes_.drop(*older);
+  id_writes_.drop(*older);
   ids_.replace(record);
   return older->applied < record.applied;
 }

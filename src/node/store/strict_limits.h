@@ -8,11 +8,12 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "node/features/sliding/store/sliding_windows.h"
 #include "node/store/engine.h"
@@ -21,6 +22,7 @@
 #include "node/store/pending_writes.h"
 #include "node/store/request_ids.h"
 #include "node/store/share_ledgers.h"
+#include "node/store/strict_refunds.h"
 #include "node/types/injected_bugs.h"
 #include "node/types/records.h"
 #include "node/types/reservations.h"
@@ -68,6 +70,9 @@ class StrictLimits {
   // What apply() would answer. Nullopt: the take may change something, or is a rare case.
   [[nodiscard]] std::optional<StrictAnswer> preview(const StrictTake& take,
                                                     const View& shard) const;
+  // The same for the takes of one request. False: no answers were added.
+  bool preview(std::span<const StrictTake> takes, const View& shard,
+               std::vector<StrictAnswer>& answers) const;
 
   // ---- changes of limits and keys ----
 
@@ -77,7 +82,6 @@ class StrictLimits {
   void move_bucket(const LedgerId& from, const LedgerId& to);
   // The same for a record that was left behind with `spent`. Also for other kinds of limits.
   void follow_move(const LedgerId& from, const LedgerId& to, Tokens spent);
-  void forget_refunds(const LedgerId& id);
   // Nothing that was taken from this bucket can be given back any more.
   void end_refunds(const LedgerId& id);
   // The key's counter has changed its calendar.
@@ -120,17 +124,19 @@ class StrictLimits {
   [[nodiscard]] const SlidingWindows& windows() const { return windows_; }
   [[nodiscard]] const RequestIds& ids() const { return ids_; }
   [[nodiscard]] const Reservations& reservations() const { return reservations_; }
-  [[nodiscard]] const std::map<LedgerId, StrictRefundsRecord>& refunds() const { return refunds_; }
+  [[nodiscard]] StrictRefunds& refunds() { return refunds_; }
+  [[nodiscard]] const StrictRefunds& refunds() const { return refunds_; }
 
   // ---- records ----
 
   // False: the record is invalid, or contradicts earlier ones.
-  bool restore(const StrictRefundsRecord& record);
+  bool restore(const StrictRefundsRecord& record) { return refunds_.restore(record); }
   bool restore(const StrictIdRecord& record);
   bool restore(const Reservation& record);
-  // Adds the reservations that changed to writes(). Call it after each command.
+  // Notes the reservations that changed, for take_writes(). Call it after each command.
   void keep_reservations();
-  [[nodiscard]] PendingWrites& writes() { return writes_; }
+  // Adds the changes of ids, refunds and reservations.
+  void take_writes(const Codec& codec, std::vector<RecordWrite>& writes);
   void check_invariants() const;
 
  private:
@@ -145,23 +151,28 @@ class StrictLimits {
   [[nodiscard]] bool has_room(const StrictTake& take, const bucket::LimitSpec& spec,
                               const LoggedBuckets::Limit& table, const View& shard) const;
   StrictAnswer decide(const StrictTake& take, const Context& shard);
+  // Adds an answer for each take.
+  void decide_jointly(std::span<const StrictTake> takes, const Context& shard,
+                      std::vector<StrictAnswer>& answers);
   StrictAnswer take_tokens(const StrictTake& take, const bucket::LimitSpec& spec,
                            const Context& shard);
   void charge(const StrictTake& take, const bucket::LimitSpec& spec, StrictAnswer& answer,
               const Context& shard);
   std::optional<StrictAnswer> taken_before(const StrictTake& take, const Context& shard);
   StrictRefundsRecord cut_refundable(const LedgerId& id, Tokens burst, const Context& shard);
-  void put_refunds(const StrictRefundsRecord& refunds);
+  [[nodiscard]] std::optional<StrictRefundsRecord> refunds_of(const LedgerId& id,
+                                                              const Context& shard) const;
   [[nodiscard]] LedgerId refunded_bucket(const LedgerId& ledger, const Context& shard) const;
   Settled give_back(const StrictSettle& settle, const Context& shard);
   Settled settle_one(const StrictSettle& settle, const Context& shard);
 
   Bug bug_;
-  std::map<LedgerId, StrictRefundsRecord> refunds_;  // only buckets with something to refund
+  StrictRefunds refunds_;
   RequestIds ids_;
   Reservations reservations_;
   SlidingWindows windows_;
-  PendingWrites writes_;
+  PendingWritesOf<StrictIdRecord> id_writes_;
+  PendingWritesOf<Reservation> reservation_writes_;
   ShardTime forgotten_{0};
 };
 

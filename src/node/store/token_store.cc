@@ -69,18 +69,20 @@ Outcome TokenStore::apply(std::uint64_t index, const Command& command) {
 }
 
 std::vector<RecordWrite> TokenStore::take_writes(const Codec& codec) {
-  for (PendingWrites* part : {&catalog_.writes(), &sessions_.writes(), &ledgers_.writes(),
-                              &strict_.writes(), &overrides_.writes(), &nodes_.writes(),
-                              &slot_marks_.writes(), &learned_.writes(), &bans_.writes()}) {
-    writes_.take_from(*part);
+  std::vector<RecordWrite> taken;
+  writes_.take(codec, taken);
+  for (PendingWrites* part :
+       {&catalog_.writes(), &sessions_.writes(), &ledgers_.writes(), &overrides_.writes(),
+        &nodes_.writes(), &slot_marks_.writes(), &learned_.writes(), &bans_.writes()}) {
+    part->take(codec, taken);
   }
+  strict_.take_writes(codec, taken);
   if (bug_ != Bug::kWindowNotStored) {
-    writes_.take_from(strict_.windows().writes());
+    strict_.windows().writes().take(codec, taken);
   }
   if (bug_ != Bug::kNoticeNotStored) {
-    writes_.take_from(counters_.notices().writes());
+    counters_.notices().writes().take(codec, taken);
   }
-  std::vector<RecordWrite> taken = writes_.take(codec);
   buckets_.take_writes(codec, taken);
   counters_.take_writes(codec, taken);
   return taken;
@@ -259,8 +261,9 @@ void TokenStore::note_returned(const std::vector<LimitBuckets>& buckets,
 
 void TokenStore::sweep(const SweepPace::Budget& budget) {
   for (const LedgerId& key : buckets_.sweep(meta_.swept, budget, catalog_, meta_.stamp)) {
-    strict_.forget_refunds(key);
+    strict_.refunds().forget(key);
   }
+  strict_.refunds().sweep(StrictRefunds::oldest(meta_.version, meta_.stamp), budget.keys);
 }
 
 void TokenStore::sweep_buckets(std::size_t spends) {

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -61,6 +62,10 @@ class TokenStore {
   // Visits about `most` records from there on, in an order in which they can be restored. False: no
   // others follow. Requires: nothing was applied since the walk began.
   bool visit_records(RecordPosition& from, std::size_t most, const RecordVisit& visit) const;
+  // The same for the records that requests change, from Part::kIds on. Commands may be applied
+  // between two calls: each record that they leave as it is will be visited. Counts `most` down.
+  bool visit_busy_records(RecordPosition& from, std::size_t& most, const RecordVisit& visit) const;
+  [[nodiscard]] std::size_t busy_records() const;
   // Records changed since the last call, for storage to write in one batch with the applied index.
   std::vector<RecordWrite> take_writes(const Codec& codec);
 
@@ -145,6 +150,10 @@ class TokenStore {
   [[nodiscard]] std::optional<StrictAnswer> preview(const StrictTake& take, ShardTime now) const {
     return strict_.preview(take, {catalog_, ledgers_, buckets_, counters_, now});
   }
+  bool preview(std::span<const StrictTake> takes, ShardTime now,
+               std::vector<StrictAnswer>& answers) const {
+    return strict_.preview(takes, {catalog_, ledgers_, buckets_, counters_, now}, answers);
+  }
   [[nodiscard]] const StrictLimits& strict() const { return strict_; }
   [[nodiscard]] const RequestIds& request_ids() const { return strict_.ids(); }
   [[nodiscard]] std::size_t refundable_buckets() const { return strict_.refunds().size(); }
@@ -224,7 +233,8 @@ class TokenStore {
   // A leader has given its credit back with these. Notes the loss if they had no room for all.
   void note_returned(const std::vector<LimitBuckets>& buckets,
                      const std::vector<LimitCredits>& credits);
-  void visit_others(const RecordVisit& visit) const;
+  // Visits `most` from the one with the number `next` on, and counts both. False: no others follow.
+  bool visit_others(std::uint64_t& next, std::size_t& most, const RecordVisit& visit) const;
 
   ShardId shard_;
   std::uint32_t shards_;
@@ -242,7 +252,7 @@ class TokenStore {
   LearnedLimits learned_;
   BanTable bans_;
   NodeTable nodes_;
-  PendingWrites writes_;  // of meta_
+  PendingWritesOf<MetaRecord> writes_;
   std::map<std::string, ShardTime> deleted_until_;
 };
 

@@ -8,34 +8,54 @@
 
 namespace brigade::node {
 
-// A few thousand at most.
-void TokenStore::visit_others(const RecordVisit& visit) const {
-  const auto visit_all = [&](const auto& records) {
-    for (const auto& [name, record] : records) {
+// There are some for each limit. Those that are passed over are not copied into a StateRecord.
+bool TokenStore::visit_others(std::uint64_t& next, std::size_t& most,
+                              const RecordVisit& visit) const {
+  std::uint64_t passed = 0;
+  const auto is_wanted = [&] {
+    const bool wanted = passed++ == next && most > 0;
+    next += wanted ? 1 : 0;
+    most -= wanted ? 1 : 0;
+    return wanted;
+  };
+  const auto visit_one = [&](const auto& record) {
+    if (is_wanted()) {
       visit(record);
     }
   };
-  visit(meta_);
+  const auto visit_all = [&](const auto& records) {
+    for (const auto& [name, record] : records) {
+      visit_one(record);
+    }
+  };
+  visit_one(meta_);
   visit_all(catalog_.limits());
   visit_all(sessions_.all());
   for (const auto& [id, ledger] : ledgers_.all()) {
-    visit(LedgerRecord{.id = id, .ledger = ledger});
+    if (is_wanted()) {
+      visit(LedgerRecord{.id = id, .ledger = ledger});
+    }
   }
-  visit_all(strict_.refunds());
   visit_all(overrides_.all());
   visit_all(nodes_.all());
   visit_all(slot_marks_.all());
   visit_all(learned_.all());
   visit_all(bans_.all());
-  visit_quota_tables(buckets_, counters_, visit);
-  catalog_.key_limits().visit_own_records(visit);
+  visit_tally_tables(buckets_, visit_one);
+  for (const auto& [limit, table] : counters_.all()) {
+    visit_one(table.head);
+  }
+  catalog_.key_limits().visit_own_records(visit_one);
+  return passed > next;
 }
 
 bool TokenStore::visit_records(RecordPosition& from, std::size_t most,
                                const RecordVisit& visit) const {
   using Part = RecordPosition::Part;
   if (from.part == Part::kOthers) {
-    visit_others(visit);
+    if (visit_others(from.key.low, most, visit)) {
+      return true;
+    }
     from = {.part = Part::kPlanKeys};
   }
   if (from.part == Part::kPlanKeys) {
@@ -55,6 +75,18 @@ bool TokenStore::visit_records(RecordPosition& from, std::size_t most,
     }
     from = {.part = Part::kIds};
   }
+  return visit_busy_records(from, most, visit) ||
+         visit_quota_keys(buckets_, counters_, from, most, visit);
+}
+
+std::size_t TokenStore::busy_records() const {
+  return strict_.ids().count() + strict_.refunds().size() + strict_.windows().entries() +
+         buckets_.keys();
+}
+
+bool TokenStore::visit_busy_records(RecordPosition& from, std::size_t& most,
+                                    const RecordVisit& visit) const {
+  using Part = RecordPosition::Part;
   if (from.part == Part::kIds) {
     bool more = false;
     strict_.ids().walk(from.key, [&](const StrictIdRecord& record) {
@@ -70,9 +102,16 @@ bool TokenStore::visit_records(RecordPosition& from, std::size_t most,
     if (more) {
       return true;
     }
+    from = {.part = Part::kRefunds};
+  }
+  if (from.part == Part::kRefunds) {
+    const ShardTime oldest = StrictRefunds::oldest(meta_.version, meta_.stamp);
+    if (strict_.refunds().visit_records(from.bucket, most, oldest, visit)) {
+      return true;
+    }
     from = {.part = Part::kWindows};
   }
-  if (from.part == Part::kWindows) {  // likewise, only a shard with entries stops here
+  if (from.part == Part::kWindows) {
     if (strict_.windows().visit_records(from, most, visit)) {
       return true;
     }
@@ -84,7 +123,7 @@ bool TokenStore::visit_records(RecordPosition& from, std::size_t most,
     }
     from = {.part = Part::kUsage};
   }
-  return visit_quota_keys(buckets_, counters_, from, most, visit);
+  return false;
 }
 
 std::vector<StateRecord> TokenStore::records() const {

@@ -76,10 +76,17 @@ struct GroupWrite {
   std::optional<Compaction> compacted;
 };
 
+// The pages that storage has of one replica (shard/record_pages.h).
+struct StoredPages {
+  std::uint64_t oldest = 0;  // their numbers are from here to before `next`
+  std::uint64_t next = 0;
+  std::size_t pairs = 0;  // that were read, or written since the last checkpoint began
+};
 // What storage kept of one replica.
 struct ReplicaState {
   raft::Restored raft;
   std::vector<StateRecord> records;
+  StoredPages pages = {};
 };
 
 // What is wrong with this node's copy of a shard.

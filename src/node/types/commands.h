@@ -171,6 +171,7 @@ struct StrictTake {
   bool only_counts = false;   // as in DecisionRequest; only of a limit with counters
   CallName call = {};         // these two from kCallsVersion on
   std::optional<UseReport> report = {};
+  bool joins_next = false;  // the next take is of the same request, and both or neither are made
 
   [[nodiscard]] Tokens floor_in(const bucket::LimitSpec& policy) const {
     return priority.empty() ? floor : policy.kept_from(priority, policy.burst);
@@ -339,10 +340,11 @@ struct RecordPosition {
     kPlanKeys,
     kCounters,
     kNotices,  // from the number `key.low` on
-    kWindows   // from the entry of `key` on whose position is `bucket.key.low`
+    kWindows,  // from `key` on; if `bucket.begun`, from its entry of the time `bucket.key.low`
+    kRefunds
   };
   Part part = Part::kOthers;
-  KeyHash key;
+  KeyHash key;  // of kOthers, `low` is how many have been visited
   // From kBuckets on: at this limit, and if that is begun at this key.
   struct Bucket {
     std::string limit;
@@ -406,6 +408,7 @@ struct StrictAnswer {
   std::uint64_t call = 0;         // as in DecisionReply
   bool costlier = false;          // its id was admitted with a smaller cost
   bool is_late = false;           // as in DecisionReply
+  bool spared = false;            // it only looked, because a take that it is joined to is refused
 };
 
 struct Outcome {

@@ -108,6 +108,7 @@ namespace brigade::node {
       "a limit keeps its window's number when its zone or start day changes") \
   BUG(kWindowUnchecked, kSliding, "X1: a sliding window admits whatever its bucket has") \
   BUG(kWindowNotStored, kSlidingStops, "X2: a replica keeps a window's entries only in memory") \
+  BUG(kRecordsNotCopied, kSlidingStops, "pages are deleted before all their records are copied") \
   BUG(kWindowSettled, kSliding, "X3: a client's settlement takes back an entry of a window") \
   BUG(kWindowKeepsRefused, kSlidingPairs, "X4: a request that came to nothing keeps its entry") \
   BUG(kAdmittedInDebt, kCharges, "requests of a known cost are taken below zero, too") \

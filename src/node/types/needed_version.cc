@@ -23,6 +23,10 @@ ClusterVersion needed_version(const Command& command) {
       entry != nullptr && std::ranges::any_of(entry->updates, keeps_skips)) {
     return kKeptSkipsVersion;
   }
+  if (const auto* const batch = std::get_if<StrictBatch>(&command);
+      batch != nullptr && std::ranges::any_of(batch->takes, &StrictTake::joins_next)) {
+    return kJointTakesVersion;
+  }
   const auto* const change = std::get_if<Configure>(&command);
   return change != nullptr && std::ranges::any_of(change->limits, uses_safe_defaults)
              ? kSafeDefaultsVersion

@@ -146,7 +146,8 @@ using RecordVisit = std::function<void(const StateRecord&)>;
 // A record as it is stored, under its record_key(). Without a value it is erased.
 struct RecordWrite {
   std::string key;
-  std::optional<std::string> value;
+  std::optional<std::string> value = {};
+  std::string until = {};  // not empty: all keys from `key` to before this one are erased
 };
 
 struct BackupPage;

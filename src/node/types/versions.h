@@ -19,6 +19,10 @@ constexpr ClusterVersion kNewestVersion = 15;
 constexpr ClusterVersion kSafeDefaultsVersion = 15;
 // From this one on a skipped window can be undone.
 constexpr ClusterVersion kKeptSkipsVersion = 15;
+// From this one on the log decides several strict limits of a key together.
+constexpr ClusterVersion kJointTakesVersion = 15;
+// From this one on a replica stores the records that requests change in pages.
+constexpr ClusterVersion kRecordPagesVersion = 15;
 
 // ---- Only for the store: a stored log may hold entries of any version, and all replicas must
 // apply them alike (protocol 14). Each rule holds from the named version on. ----
@@ -55,5 +59,7 @@ constexpr ClusterVersion kCallsVersion = 11;
 constexpr ClusterVersion kQueuesVersion = 12;
 // The removal of a node displaces the oldest one from a full table.
 constexpr ClusterVersion kGuestsVersion = 13;
+// The refundable sums of a strict bucket end with the ids of their acquires.
+constexpr ClusterVersion kShortRefundsVersion = 15;
 
 }  // namespace brigade::node

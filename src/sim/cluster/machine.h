@@ -70,6 +70,9 @@ struct Disk {
     for (const node::RecordWrite& record : turn.records) {
       if (record.value) {
         group.records[record.key] = *record.value;
+      } else if (!record.until.empty()) {
+        group.records.erase(group.records.lower_bound(record.key),
+                            group.records.lower_bound(record.until));
       } else {
         group.records.erase(record.key);
       }

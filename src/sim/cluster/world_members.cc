@@ -58,9 +58,8 @@ void boot_replicas(Machine& machine, const node::Codec& codec, Instant now) {
                                       .snapshot = group.snapshot,
                                       .entries = group.entries,
                                       .applied = raft::Index(group.applied)}};
-    for (const auto& [key, record] : group.records) {
-      BRIGADE_CHECK(codec.decode(record, state.records.emplace_back()));
-    }
+    BRIGADE_CHECK(
+        node::RecordPages::read({group.records.begin(), group.records.end()}, codec, state));
     machine.node->add_replica(machine.node->replica_config(shard, self), state, now);
   }
 }

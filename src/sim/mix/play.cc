@@ -144,15 +144,22 @@ class Play {
       return;  // a change lists the credit of up to 32,768 keys
     }
     for (const node::GroupWrite& write : actions.writes) {
-      if (write.records.size() <= kRecordsPerTurn || stage_.conditions.troubled() ||
-          stage_.lists_keys) {
+      if (stage_.conditions.troubled() || stage_.lists_keys) {
         continue;
       }
-      std::map<char, std::size_t> by_kind;
+      node::StoredPairs changed;
       for (const node::RecordWrite& record : write.records) {
-        if (++by_kind[record.key.front()] > kRecordsPerTurn) {
+        if (!record.key.starts_with(node::RecordPages::kTag)) {
+          changed.emplace_back(record.key, std::string_view());
+        } else if (record.value && record.key.ends_with(node::RecordPages::kChanges)) {
+          node::RecordPages::unpack(*record.value, changed);
+        }
+      }
+      std::map<char, std::size_t> by_kind;
+      for (const auto& [key, value] : changed) {
+        if (++by_kind[key.front()] > kRecordsPerTurn) {
           stage_.fail("a replica had its turn",
-                      "it wrote " + std::to_string(write.records.size()) + " records");
+                      "it wrote " + std::to_string(changed.size()) + " records");
           return;
         }
       }

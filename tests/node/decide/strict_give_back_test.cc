@@ -87,6 +87,26 @@ TEST_CASE("what was taken under another rate comes back, too") {
   CHECK(shard.call_off(2, 5) == whole(5));
 }
 
+TEST_CASE("an acquire is refunded while its id is known, and its sum is not kept much longer") {
+  Shard shard;
+  shard.store.apply(++shard.index, RaiseVersion{.version = kShortRefundsVersion});
+  bucket::LimitSpec daily = shard.store.limit(kQuota.limit)->spec;
+  daily.set_rate({.amount = whole(1), .period = base::seconds(86'400)});
+  shard.store.apply(++shard.index, Configure{.stamp = shard.stamp, .limits = {daily}});
+  REQUIRE(shard.take(2, 5));  // so that no refill replaces what follows
+  for (std::uint64_t id = 4; id < 20; id += 2) {
+    REQUIRE(shard.take(id, 1));
+    shard.stamp += RequestIds::kWindow - base::seconds(1);
+    CHECK(shard.call_off(id, 1) == whole(1));
+  }
+  REQUIRE(shard.take(20, 1));
+  CHECK(shard.store.refundable_buckets() == 1);
+  shard.stamp += 2 * RequestIds::kWindow + base::seconds(1);
+  shard.store.apply(++shard.index, SpendAhead{.stamp = shard.stamp});
+  CHECK(shard.store.refundable_buckets() == 0);
+  CHECK(shard.store.buckets().keys() == 1);
+}
+
 // What was used of one take, at its time.
 struct Use {
   ShardTime at{0};

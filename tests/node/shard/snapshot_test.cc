@@ -303,7 +303,7 @@ TEST_SUITE("node/snapshots") {
   TEST_CASE("receivers that begin at the same index share one copy of the store") {
     const wire::StoreCodec codec;
     SnapshotSender sender(kShard, codec, kPart);
-    const TokenStore store = some_store(40);
+    const TokenStore store = some_store(1000);  // more than is read at once
     std::vector<Send> out;
     const auto now = base::TimePoint(base::seconds(1));
     sender.begin(install_for(kLearner), entry(9), {}, store, now, out);

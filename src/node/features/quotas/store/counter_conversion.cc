@@ -289,11 +289,11 @@ void CounterConversion::forget(const std::string& limit, const KeyHash& key) {
   const std::string own =
       KeySpace::is_whole(key) ? limit : TableId::name_of_key({.limit = limit, .key = key});
   buckets_.drop(own, !KeySpace::is_whole(key));
-  strict_.forget_refunds({.limit = own, .key = key});
+  strict_.refunds().forget({.limit = own, .key = key});
   for (std::string& name : buckets_.tables_of(limit)) {
     const LedgerId bucket{.limit = std::move(name), .key = key};
     buckets_.erase_key(bucket);
-    strict_.forget_refunds(bucket);
+    strict_.refunds().forget(bucket);
   }
   buckets_.usage().forget(limit, key);
 }

@@ -127,8 +127,7 @@ class QuotaRecords {
   CounterTables& counters_;
 };
 
-void visit_quota_tables(const LoggedBuckets& buckets, const CounterTables& counters,
-                        const RecordVisit& visit);
+void visit_tally_tables(const LoggedBuckets& buckets, const RecordVisit& visit);
 // Goes on from a position in kUsage or a later part. Returns whether there are more records.
 bool visit_quota_keys(const LoggedBuckets& buckets, const CounterTables& counters,
                       RecordPosition& from, std::size_t most, const RecordVisit& visit);

@@ -78,12 +78,8 @@ void QuotaRecords::finish_restore() {
   buckets_.usage().adopt_all(buckets_);
 }
 
-void visit_quota_tables(const LoggedBuckets& buckets, const CounterTables& counters,
-                        const RecordVisit& visit) {
+void visit_tally_tables(const LoggedBuckets& buckets, const RecordVisit& visit) {
   buckets.usage().visit_heads(visit);
-  for (const auto& [limit, table] : counters.all()) {
-    visit(table.head);
-  }
 }
 
 bool visit_quota_keys(const LoggedBuckets& buckets, const CounterTables& counters,

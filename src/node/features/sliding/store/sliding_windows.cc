@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <ranges>
 
 #include "node/types/commands.h"
 
@@ -10,6 +11,8 @@ namespace {
 
 // Twice what a StrictBatch can add, so the sweep keeps up.
 constexpr std::size_t kEntriesSwept = 2048;
+// The heap of ends is made anew when it has twice as many as there are keys, and so many more.
+constexpr std::size_t kOutdatedEnds = 1024;
 // A backup has so many entries of a key at most, so that a key fits into one page.
 constexpr std::int64_t kSavedEntries = 128;
 
@@ -19,47 +22,53 @@ bucket::SlidingLog::Entry entry_of(const WindowEntry& record, ShardTime from = {
 
 }  // namespace
 
-WindowEntry SlidingWindows::record_of(const Keys::value_type& key, std::size_t position) {
-  const bucket::SlidingLog::Entry entry = key.second.log[position];
-  return {.id = {.limit = key.second.limit, .key = key.first},
+WindowEntry SlidingWindows::record_of(const KeyHash& hash, const Key& key, std::size_t position) {
+  const bucket::SlidingLog::Entry entry = key.log[position];
+  return {.id = {.limit = *key.limit, .key = hash},
           .ends = entry.at + entry.length,
           .length = entry.length,
           .cost = entry.cost};
 }
 
 template <class Change>
-void SlidingWindows::edit(Keys::iterator key, const Change& change) {
-  bucket::SlidingLog& log = key->second.log;
-  const auto end = [&] { return log.empty() ? std::nullopt : std::optional(log.oldest_ends()); };
+void SlidingWindows::edit(const KeyHash& hash, Key& key, const Change& change) {
+  bucket::SlidingLog& log = key.log;
   const std::size_t size_before = log.size();
-  const std::optional<ShardTime> end_before = end();
+  const auto end_before = log.empty() ? std::nullopt : std::optional(log.oldest_ends());
   change(log);
-  if (const std::optional<ShardTime> end_after = end(); end_after != end_before) {
-    if (end_before) {
-      by_end_.erase({*end_before, key->first});
-    }
-    if (end_after) {
-      by_end_.emplace(*end_after, key->first);
-    }
-  }
-  Count& count = by_limit_[key->second.limit];
-  count.keys += size_before == 0 ? 1 : 0;
-  count.entries += log.size() - size_before;
+  const auto limit = by_limit_.find(*key.limit);
+  limit->second.keys += size_before == 0 ? 1 : 0;
+  limit->second.entries += log.size() - size_before;
   entries_ += log.size() - size_before;
   if (log.empty()) {
-    if (--count.keys == 0) {
-      by_limit_.erase(key->second.limit);
+    if (--limit->second.keys == 0) {
+      by_limit_.erase(limit);
     }
-    keys_.erase(key);
+    keys_.erase(hash);
+  } else if (log.oldest_ends() != end_before) {
+    note_end({log.oldest_ends(), hash});
   }
+}
+
+void SlidingWindows::note_end(const End& end) {
+  if (ends_.size() < 2 * keys_.size() + kOutdatedEnds) {
+    ends_.push_back(end);
+    std::ranges::push_heap(ends_, std::greater());
+    return;
+  }
+  ends_.clear();
+  keys_.for_each([&](const KeyHash& hash, const Key& key) {
+    ends_.emplace_back(key.log.oldest_ends(), hash);
+  });
+  std::ranges::make_heap(ends_, std::greater());
 }
 
 // ---- requests ----
 
 const bucket::SlidingLog& SlidingWindows::log_of(const KeyHash& key) const {
   static const bucket::SlidingLog kNoEntries;
-  const auto found = keys_.find(key);
-  return found == keys_.end() ? kNoEntries : found->second.log;
+  const Key* const found = keys_.find(key);
+  return found == nullptr ? kNoEntries : found->log;
 }
 
 bool SlidingWindows::has_room(const LedgerId& id, std::size_t max_keys) const {
@@ -69,9 +78,17 @@ bool SlidingWindows::has_room(const LedgerId& id, std::size_t max_keys) const {
 }
 
 WindowEntry SlidingWindows::insert(const LedgerId& id, const bucket::SlidingLog::Entry& entry) {
-  const auto key = keys_.try_emplace(id.key, Key{.limit = id.limit, .log = {}}).first;
+  Key* key = keys_.find(id.key);
+  if (key == nullptr) {
+    if (!by_limit_.contains(id.limit)) {
+      by_limit_.edit()[id.limit].name = std::make_shared<const std::string>(id.limit);
+    }
+    keys_.insert(id.key, {.limit = by_limit_.find(id.limit)->second.name, .log = {}});
+    key = keys_.find(id.key);
+  }
   WindowEntry record;
-  edit(key, [&](bucket::SlidingLog& log) { record = record_of(*key, log.add(entry)); });
+  edit(id.key, *key,
+       [&](bucket::SlidingLog& log) { record = record_of(id.key, *key, log.add(entry)); });
   return record;
 }
 
@@ -82,13 +99,13 @@ void SlidingWindows::add(const LedgerId& id, const bucket::SlidingLog::Entry& en
 }
 
 void SlidingWindows::withdraw(const KeyHash& key, ShardTime at, Tokens cost) {
-  const auto found = keys_.find(key);
-  if (found == keys_.end()) {
+  Key* const found = keys_.find(key);
+  if (found == nullptr) {
     return;
   }
-  edit(found, [&](bucket::SlidingLog& log) {
+  edit(key, *found, [&](bucket::SlidingLog& log) {
     if (const std::size_t position = log.find(at); position < log.size()) {
-      WindowEntry record = record_of(*found, position);
+      WindowEntry record = record_of(key, *found, position);
       const Tokens back = std::min(cost, record.cost);
       log.lower(position, back);
       record.cost -= back;
@@ -97,21 +114,27 @@ void SlidingWindows::withdraw(const KeyHash& key, ShardTime at, Tokens cost) {
   });
 }
 
-void SlidingWindows::drop_oldest(Keys::iterator key) {
-  writes_.drop(record_of(*key, 0));
-  edit(key, [](bucket::SlidingLog& log) { log.pop_oldest(); });
+void SlidingWindows::drop_oldest(const KeyHash& hash, Key& key) {
+  writes_.drop(record_of(hash, key, 0));
+  edit(hash, key, [](bucket::SlidingLog& log) { log.pop_oldest(); });
 }
 
 void SlidingWindows::reset(const KeyHash& key) {
-  for (auto found = keys_.find(key); found != keys_.end(); found = keys_.find(key)) {
-    drop_oldest(found);
+  while (Key* const found = keys_.find(key)) {
+    drop_oldest(key, *found);
   }
 }
 
 void SlidingWindows::sweep(ShardTime now) {
-  for (std::size_t left = kEntriesSwept; left > 0 && !empty() && by_end_.begin()->first <= now;
-       --left) {
-    drop_oldest(keys_.find(by_end_.begin()->second));
+  for (std::size_t left = kEntriesSwept;
+       left > 0 && !ends_.empty() && ends_.front().first <= now;) {
+    std::ranges::pop_heap(ends_, std::greater());
+    const auto [end, hash] = ends_.back();
+    ends_.pop_back();
+    if (Key* const key = keys_.find(hash); key != nullptr && key->log.oldest_ends() == end) {
+      drop_oldest(hash, *key);
+      --left;
+    }
   }
 }
 
@@ -120,8 +143,8 @@ void SlidingWindows::sweep(ShardTime now) {
 void SlidingWindows::save(
     const KeyHash& from, ShardTime now,
     const std::function<bool(const KeyHash&, std::vector<WindowEntry>)>& visit) const {
-  for (auto key = keys_.lower_bound(from); key != keys_.end(); ++key) {
-    const bucket::SlidingLog& log = key->second.log;
+  keys_.walk(from, [&](const KeyHash& hash, const Key& key) {
+    const bucket::SlidingLog& log = key.log;
     const Duration length = log.newest_length();
     const Duration step = length / kSavedEntries + Duration(1);
     std::vector<WindowEntry> saved;
@@ -132,17 +155,13 @@ void SlidingWindows::save(
       }
       const Duration ends = std::min(length, step * (left / step + 1));
       if (saved.empty() || saved.back().ends != ends) {
-        saved.push_back({.id = {.limit = key->second.limit, .key = key->first},
-                         .ends = ends,
-                         .length = length,
-                         .cost = {}});
+        saved.push_back(
+            {.id = {.limit = *key.limit, .key = hash}, .ends = ends, .length = length, .cost = {}});
       }
       saved.back().cost += log[i].cost;
     }
-    if (!visit(key->first, std::move(saved))) {
-      return;
-    }
-  }
+    return visit(hash, std::move(saved));
+  });
 }
 
 void SlidingWindows::load(const std::vector<WindowEntry>& saved, ShardTime now) {
@@ -158,17 +177,28 @@ void SlidingWindows::load(const std::vector<WindowEntry>& saved, ShardTime now) 
 
 bool SlidingWindows::visit_records(RecordPosition& from, std::size_t& most,
                                    const RecordVisit& visit) const {
-  std::uint64_t& position = from.bucket.key.low;
-  for (auto key = keys_.lower_bound(from.key); key != keys_.end(); ++key) {
-    position = std::exchange(from.key, key->first) == key->first ? position : 0;
-    for (; position < key->second.log.size(); ++position, --most) {
+  bool more = false;
+  keys_.walk(KeyHash(from.key), [&](const KeyHash& hash, const Key& key) {
+    // The position is a time, because the key's oldest entries may have ended since the last call.
+    const Duration next = hash == from.key && from.bucket.begun
+                              ? Duration(static_cast<std::int64_t>(from.bucket.key.low))
+                              : Duration::min();
+    const auto positions = std::views::iota(std::size_t{0}, key.log.size());
+    const auto is_visited = [&](std::size_t position) { return key.log[position].at < next; };
+    for (auto at = std::ranges::partition_point(positions, is_visited); at != positions.end();
+         ++at, --most) {
       if (most == 0) {
-        return true;
+        from.key = hash;
+        from.bucket = {.begun = true,
+                       .key = {.low = static_cast<std::uint64_t>(key.log[*at].at.count())}};
+        more = true;
+        break;
       }
-      visit(record_of(*key, position));
+      visit(record_of(hash, key, *at));
     }
-  }
-  return false;
+    return !more;
+  });
+  return more;
 }
 
 bool SlidingWindows::restore(const WindowEntry& record) {

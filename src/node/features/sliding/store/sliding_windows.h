@@ -32,13 +32,16 @@
 #pragma once
 
 #include <cstddef>
+#include <deque>
 #include <functional>
 #include <map>
-#include <set>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "base/cached_map.h"
+#include "base/key_map.h"
 #include "bucket/sliding_log.h"
 #include "node/store/pending_writes.h"
 
@@ -48,9 +51,9 @@ class SlidingWindows {
  public:
   // More than the default `max_keys`, so a flood of new keys leaves room for the known ones.
   static constexpr std::size_t kEntriesMax = 4'000'000;
-  // An entry in a vector that has just grown, and a key with its places in two trees.
+  // An entry in a vector that has just grown, and a key in a table that has, with its end.
   static constexpr std::size_t kEntryBytes = 48;
-  static constexpr std::size_t kKeyBytes = 224;
+  static constexpr std::size_t kKeyBytes = 128;
 
   // ---- requests ----
 
@@ -76,37 +79,41 @@ class SlidingWindows {
   // ---- state and records ----
 
   [[nodiscard]] bool empty() const { return keys_.empty(); }
+  [[nodiscard]] std::size_t entries() const { return entries_; }
   [[nodiscard]] std::size_t bytes() const {
     return (keys_.size() * kKeyBytes) + (entries_ * kEntryBytes);
   }
   // As TokenStore::visit_records. Counts `most` down.
   bool visit_records(RecordPosition& from, std::size_t& most, const RecordVisit& visit) const;
   bool restore(const WindowEntry& record);
-  [[nodiscard]] PendingWrites& writes() { return writes_; }
+  [[nodiscard]] PendingWritesOf<WindowEntry>& writes() { return writes_; }
 
  private:
   struct Key {
-    std::string limit;
+    std::shared_ptr<const std::string> limit;
     bucket::SlidingLog log;
   };
-  using Keys = std::map<KeyHash, Key>;
-  struct Count {
+  struct OfLimit {
+    std::shared_ptr<const std::string> name;  // for all its keys
     std::size_t keys = 0;
     std::size_t entries = 0;
   };
+  using End = std::pair<ShardTime, KeyHash>;
 
-  static WindowEntry record_of(const Keys::value_type& key, std::size_t position);
+  static WindowEntry record_of(const KeyHash& hash, const Key& key, std::size_t position);
   WindowEntry insert(const LedgerId& id, const bucket::SlidingLog::Entry& entry);
   // Runs `change` on the key's log, and keeps the counts and the order of ends in step with it.
   template <class Change>
-  void edit(Keys::iterator key, const Change& change);
-  void drop_oldest(Keys::iterator key);
+  void edit(const KeyHash& hash, Key& key, const Change& change);
+  void note_end(const End& end);
+  void drop_oldest(const KeyHash& hash, Key& key);
 
-  Keys keys_;
-  std::set<std::pair<ShardTime, KeyHash>> by_end_;  // of each key's oldest entry
-  std::map<std::string, Count, std::less<>> by_limit_;
+  base::KeyMap<Key> keys_;
+  // A heap of when each key's oldest entry ends. An end stays in it when that entry is taken back.
+  std::deque<End> ends_;
+  base::CachedMap<std::map<std::string, OfLimit, std::less<>>> by_limit_;
   std::size_t entries_ = 0;
-  PendingWrites writes_;
+  PendingWritesOf<WindowEntry> writes_;
 };
 
 }  // namespace brigade::node
