@@ -270,6 +270,59 @@ TEST_CASE("a strict part costs one entry, and its refusal takes nothing") {
   }
 }
 
+TEST_CASE("all strict parts share one entry, which takes all of them or none") {
+  LimitSpec window = rate("window", 1, 50);
+  window.set_rate({.amount = window.burst, .period = base::seconds(3600)});
+  window.priorities = {};
+  window.sliding = true;
+  window.mode = bucket::Mode::kStrict;
+  Shop shop({quota("day", 20, true), quota("month", 1000, true), rate("pace", 100, 1000), window});
+  REQUIRE(shop.ask(shop.other()).admitted());
+  const std::uint64_t entries = shop.entries();
+  for (std::size_t i = 1; i < 15; ++i) {
+    REQUIRE(shop.ask(i % kNodes).admitted());
+  }
+  std::vector<node::Ticket> together(10);  // more than fit
+  std::ranges::generate(together, [&] { return shop.begin(shop.other(), {}); });
+  shop.pass(50);
+  CHECK(std::ranges::count_if(together, [&](auto one) { return shop.answers[one].admitted(); }) ==
+        5);
+  for (int i = 0; i < 10; ++i) {
+    const node::Decision refusal = shop.ask(shop.other());
+    CHECK(refusal.refused_by == 0);
+    CHECK(refusal.each[1].had_enough());
+    CHECK(refusal.each[3].remaining.floor() == 30);
+  }
+  CHECK(shop.entries() - entries <= 14 + 2 + 2);  // some may compare the replicas
+  CHECK(shop.billed("day") == 20);
+  CHECK(shop.billed("month") == 20);
+  CHECK(shop.reservations() == 0);
+}
+
+TEST_CASE("a repeated id is billed once by each of two quotas, also if it has used one up") {
+  Shop shop({quota("day", 1, true), quota("month", 10, true)});
+  for (std::size_t machine = 0; machine < kNodes; ++machine) {
+    const node::Decision decision = shop.ask(machine, {.id = "job"});
+    CHECK(decision.admitted());
+    CHECK(decision.repeated == (machine > 0));
+  }
+  CHECK_FALSE(shop.ask(shop.other(), {.id = "other job"}).admitted());
+  CHECK(shop.billed("day") == 1);
+  CHECK(shop.billed("month") == 1);
+}
+
+TEST_CASE("a ban by one strict limit spares the other") {
+  LimitSpec day = quota("day", 1000, true);
+  day.ban = {.after = 1, .within = base::seconds(60), .lasts = base::seconds(600)};
+  Shop shop({day, quota("month", 10'000, true)});
+  REQUIRE(shop.ask(shop.other(), {.cost = Tokens::whole(600)}).admitted());
+  for (const std::int64_t cost : {600, 600, 1}) {
+    CHECK_FALSE(shop.ask(shop.other(), {.cost = Tokens::whole(cost)}).admitted());
+  }
+  CHECK(shop.reservations() == 0);
+  CHECK(shop.billed("month") == 600);
+}
+
 TEST_CASE("a repeated id is billed once, and admitted although it has used up the quota") {
   Shop shop({rate("pace", 100, 1000), quota("calls", 1, true)});
   for (std::size_t machine = 0; machine < kNodes; ++machine) {

@@ -43,6 +43,8 @@ class DecisionClient {
 
   [[nodiscard]] HeldAdvances& advances() { return advances_; }
   [[nodiscard]] bool has_one_owner() const { return node_.config.key_seed.one_owner; }
+  // Whether every leader can decide several strict parts of a joint request.
+  [[nodiscard]] bool log_decides_jointly() const;
   // The node has another key seed.
   void follow_seed() { implicit_ = ThrottleLimits(node_.config.key_seed); }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/coverage.h"
+#include "node/cluster/version_check.h"
 #include "node/decide/decision_client.h"
 #include "node/types/injected_bugs.h"
 
@@ -57,6 +58,10 @@ void DecisionClient::take_jointly(const JointPart& part, Instant now, Decision& 
 
 // ---- as a message ----
 
+bool DecisionClient::log_decides_jointly() const {
+  return !refusal_below(kJointTakesVersion, node_, {});
+}
+
 bool DecisionClient::acquire_jointly(std::span<const JointPart> parts, Instant now) {
   const auto pending_of = [&](const JointPart& part) {
     AcquireRequest reserving = part.request;
@@ -67,6 +72,7 @@ bool DecisionClient::acquire_jointly(std::span<const JointPart> parts, Instant n
     one.request.reserve = one.terms.source == Source::kStrict
                               ? part.request.reserve
                               : node_.config.rules.bug != Bug::kJointUnreserved;
+    one.request.strict = one.terms.source == Source::kStrict;
     one.request.shadow = one.terms.shadow;
     one.request.ticket = part.id.ticket;
     one.multi = part.id.multi;

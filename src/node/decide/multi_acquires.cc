@@ -327,7 +327,8 @@ std::optional<Decision> MultiAcquires::ask_owners(OpenRequest& open, Instant now
     std::erase(open.taking.owned, last);
     open.taking.last = open.taking.owned.emplace_back(last);
   }
-  const bool is_joint = decisions_.has_one_owner() && can_ask_jointly(open, limits_);
+  const bool is_joint = decisions_.has_one_owner() && can_ask_jointly(open, limits_) &&
+                        (strict_parts(open, limits_) < 2 || decisions_.log_decides_jointly());
   const RequestPart* const refused = is_joint ? ask_jointly(open, now) : nullptr;
   return refused != nullptr ? refuse(open, *refused, now) : ask_next(open, now);
 }

@@ -20,6 +20,11 @@ bool can_be_joint(const ServedLimit* served, const AcquireRequest& request) {
          !(spec.shadow && source_of(spec) == Source::kStrict);
 }
 
+bool is_strict_part(const RequestPart& part, LocalLimits& limits) {
+  const ServedLimit* const served = limits.find(part.request.limit);
+  return served != nullptr && source_of(served->config.spec) == Source::kStrict;
+}
+
 bool owners_come_last(const Taking& taking) {
   return taking.phase == Taking::Phase::kOwners && taking.advanced.empty();
 }
@@ -93,18 +98,20 @@ bool shares_come_first(const OpenRequest& open, LocalLimits& limits, const Recen
          });
 }
 
+std::size_t strict_parts(const OpenRequest& open, LocalLimits& limits) {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      open.taking.owned, [&](const RequestPart* part) { return is_strict_part(*part, limits); }));
+}
+
 // Its verdict is then the request's, so it costs one entry, and a refused request none. One that
 // has refused lately, or whose request may wait, keeps its place.
 RequestPart* part_to_ask_last(const OpenRequest& open, LocalLimits& limits) {
   const std::vector<RequestPart*>& owned = open.taking.owned;
-  const auto is_strict = [&](const RequestPart* part) {
-    const ServedLimit* const served = limits.find(part->request.limit);
-    return served != nullptr && source_of(served->config.spec) == Source::kStrict;
-  };
-  if (!owners_come_last(open.taking) || std::ranges::count_if(owned, is_strict) != 1) {
+  if (!owners_come_last(open.taking) || strict_parts(open, limits) != 1) {
     return nullptr;
   }
-  const auto found = std::ranges::find_if(owned, is_strict);
+  const auto found = std::ranges::find_if(
+      owned, [&](const RequestPart* part) { return is_strict_part(*part, limits); });
   const bucket::LimitSpec& spec = limits.find((*found)->request.limit)->config.spec;
   const bool is_first = std::cmp_less(found - owned.begin(), open.taking.one_by_one);
   return !is_first && can_be_asked_last(spec) && !spec.shadow ? *found : nullptr;
@@ -115,7 +122,6 @@ bool can_ask_jointly(const OpenRequest& open, LocalLimits& limits) {
   if (owned.size() < 2 || !owners_come_last(open.taking)) {
     return false;
   }
-  bool has_strict = false;
   for (auto one = owned.begin(); one != owned.end(); ++one) {
     const AcquireRequest& request = (*one)->request;
     const ServedLimit* const served = limits.find(request.limit);
@@ -123,8 +129,7 @@ bool can_ask_jointly(const OpenRequest& open, LocalLimits& limits) {
       return other->request.limit == request.limit;
     };
     if (!can_be_joint(served, request) || request.key != owned.front()->request.key ||
-        std::any_of(owned.begin(), one, is_same) ||
-        (source_of(served->config.spec) == Source::kStrict && std::exchange(has_strict, true))) {
+        std::any_of(owned.begin(), one, is_same)) {
       return false;
     }
   }

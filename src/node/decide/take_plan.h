@@ -2,6 +2,7 @@
 // (protocol 6.30), and which as reservations. Nothing here takes tokens.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 
 #include "node/decide/local_limits.h"
@@ -19,6 +20,7 @@ void plan_order(OpenRequest& open, LocalLimits& limits, const RecentRefusals& re
 [[nodiscard]] bool shares_come_last(const OpenRequest& open, LocalLimits& limits);
 [[nodiscard]] bool shares_come_first(const OpenRequest& open, LocalLimits& limits,
                                      const RecentRefusals& refusals, Instant now);
+[[nodiscard]] std::size_t strict_parts(const OpenRequest& open, LocalLimits& limits);
 // The sole strict quota, if it can be asked after all other parts have admitted. Otherwise null.
 [[nodiscard]] RequestPart* part_to_ask_last(const OpenRequest& open, LocalLimits& limits);
 // Whether one owner could decide all parts with an owner in one step.

@@ -24,7 +24,9 @@
 // request each go this way twice in one step, as a trial and then in earnest (protocol 6.30).
 #include "node/leader/owner_path.h"
 
+#include <bit>
 #include <map>
+#include <ranges>
 #include <utility>
 
 #include "base/coverage.h"
@@ -37,6 +39,27 @@ Wait wait_for_log(const OwnerRequest& request) {
   const bucket::LimitSpec* const spec = request.spec();
   const bool is_quota = request.found.table != nullptr || (spec != nullptr && spec->has_windows());
   return is_quota ? Wait::kCounters : Wait::kLog;
+}
+
+bool has_part(std::uint32_t parts, std::size_t part) {
+  return ((parts >> part) & 1U) != 0;
+}
+
+// The positions of the bits that are set.
+auto parts_in(std::uint32_t parts) {
+  return std::views::iota(std::size_t{0}, static_cast<std::size_t>(std::bit_width(parts))) |
+         std::views::filter([parts](std::size_t part) { return has_part(parts, part); });
+}
+
+// The reply to the first part is also the whole one, and keeps those to the others.
+void set_part(DecisionReply& whole, std::size_t part, DecisionReply&& reply) {
+  DecisionReply& place = part_at(whole, part);
+  reply.others = std::move(place.others);
+  place = std::move(reply);
+}
+
+Tokens kept_from(const OwnerRequest& request) {
+  return request.spec()->kept_from(request.asked.priority, request.spec()->burst);
 }
 
 }  // namespace
@@ -106,8 +129,12 @@ void OwnerPath::send_back(std::initializer_list<Wait> reasons) {
 
 OwnerPath::Hold OwnerPath::advance(OwnerRequest& request, Instant now) {
   const DecisionRequest& asked = request.asked;
-  // The log may have forgotten a request that the owner has charged.
-  const bool is_strict = request.found.is_strict() && !parts_.owned.has_charged(asked.ticket);
+  Logged logged = 0;
+  for (std::size_t i = 0; i <= request.others.size(); ++i) {
+    const OwnerRequest& part = part_at(request, i);
+    // The log may have forgotten a request that the owner has charged.
+    logged |= part.found.is_strict() && !parts_.owned.has_charged(part.asked.ticket) ? 1U << i : 0U;
+  }
   std::optional<DecisionReply> early;
   if (!can_decide(request)) {
     early = {.ticket = asked.ticket, .verdict = Verdict::kNoRights};
@@ -116,13 +143,13 @@ OwnerPath::Hold OwnerPath::advance(OwnerRequest& request, Instant now) {
     return wait_for_log(request);
   } else if (early = parts_.repeated.screen(request, parts_.sessions.stamp(now.slow)); !early) {
     parts_.bans.screen(request, now);
-    early = request.others.empty() ? std::nullopt : screen_others(request, is_strict, now);
+    early = request.others.empty() ? std::nullopt : screen_others(request, logged, now);
   }
   if (early) {
     send(request.from, *std::move(early));
     return std::nullopt;
   }
-  return is_strict ? take_from_log(request, now) : take_from_owner(request, now);
+  return logged != 0 ? take_from_log(request, logged, now) : take_from_owner(request, now);
 }
 
 bool OwnerPath::can_decide(const OwnerRequest& request) const {
@@ -135,9 +162,13 @@ bool OwnerPath::can_decide(const OwnerRequest& request) const {
           bucket::kind_of(advanced->spec) != bucket::LimitKind::kStrict);
 }
 
-std::optional<DecisionReply> OwnerPath::screen_others(const OwnerRequest& request, bool is_strict,
+std::optional<DecisionReply> OwnerPath::screen_others(const OwnerRequest& request, Logged logged,
                                                       Instant now) const {
-  bool has_changed = SlotServer::decides(request) || (is_strict && !request.asked.strict);
+  bool has_changed = SlotServer::decides(request) ||
+                     (logged > 1 && context_.store.meta().version < kJointTakesVersion);
+  for (const std::size_t i : parts_in(logged)) {
+    has_changed = has_changed || !part_at(request.asked, i).strict;
+  }
   for (const OwnerRequest& other : request.others) {
     if (auto reply = parts_.repeated.screen(other, parts_.sessions.stamp(now.slow))) {
       reply->ticket = request.asked.ticket;
@@ -151,7 +182,7 @@ std::optional<DecisionReply> OwnerPath::screen_others(const OwnerRequest& reques
   return DecisionReply{.ticket = request.asked.ticket,
                        .verdict = Verdict::kNoRights,
                        .declined = true,
-                       .strict = is_strict || request.asked.strict};
+                       .strict = has_part(logged, 0) || request.asked.strict};
 }
 
 OwnerPath::Hold OwnerPath::screen(OwnerRequest& request, Instant now) {
@@ -193,7 +224,7 @@ OwnerPath::Hold OwnerPath::take_from_owner(OwnerRequest& request, Instant now) {
   }
   if (!request.others.empty()) {
     DecisionReply reply;
-    const Hold reason = take_jointly(request, First::kOwner, now, reply);
+    const Hold reason = take_jointly(request, 0, false, now, reply);
     if (!reason) {
       send_decision(request.from, std::move(reply), parts_.owned.until(), now);
     }
@@ -222,57 +253,102 @@ OwnerPath::Hold OwnerPath::take_from_owner(OwnerRequest& request, Instant now) {
   return std::nullopt;
 }
 
-OwnerPath::Hold OwnerPath::take_from_log(OwnerRequest& request, Instant now) {
+OwnerPath::Hold OwnerPath::screen_for_log(OwnerRequest& request, Logged logged, Instant now) {
+  for (const std::size_t i : parts_in(logged)) {
+    OwnerRequest& part = part_at(request, i);
+    request.waits_at = i;
+    if (i > 0) {
+      parts_.bans.screen(part, now);
+    }
+    if (!parts_.owned.quotas().is_logged(part.found, part.asked.ledger.key, now)) {
+      parts_.owned.want(now);
+      return wait_for_log(part);
+    }
+    if (!parts_.queues.screen(part, now)) {
+      return Wait::kQueue;
+    }
+  }
+  request.waits_at = 0;
+  return std::nullopt;
+}
+
+OwnerPath::Hold OwnerPath::take_from_log(OwnerRequest& request, Logged logged, Instant now) {
   const DecisionRequest& asked = request.asked;
-  if (!parts_.owned.quotas().is_logged(request.found, asked.ledger.key, now)) {
-    parts_.owned.want(now);
-    return wait_for_log(request);
+  if (const Hold reason = screen_for_log(request, logged, now)) {
+    return reason;
   }
-  if (!parts_.queues.screen(request, now)) {
-    return Wait::kQueue;
-  }
-  const Tokens floor = request.spec()->kept_from(asked.priority, request.spec()->burst);
-  Requester requester{.node = request.from, .ticket = asked.ticket};
+  Requester requester{.node = request.from, .ticket = asked.ticket, .logged = logged};
   if (!request.others.empty()) {
+    DecisionReply others;
+    if (const Hold reason = take_beside_log(request, logged, now, others)) {
+      return reason;
+    }
+    requester.others = std::make_shared<const DecisionReply>(std::move(others));
+  }
+  if (!parts_.repeated.begin_logging(request)) {
+    return std::nullopt;  // it is asked again
+  }
+  if (logged != 1 || request.screening.ban != Screening::Ban::kUnconcerned || asked.queue ||
+      request.screening.held_back) {
+    HeldRequest watched{.request = asked, .since = now.slow};
+    watched.keep(request);
+    requester.watched = std::make_shared<const HeldRequest>(std::move(watched));
+  }
+  const std::optional<UseReport>& report = *asked.report;
+  const std::int64_t window = report ? parts_.owned.quotas().window_before(
+                                           *request.found.table, asked.ledger.key, report->age, now)
+                                     : 0;
+  std::vector<StrictTake> takes;
+  takes.reserve(static_cast<std::size_t>(std::popcount(logged)));
+  for (const std::size_t i : parts_in(logged)) {
+    const OwnerRequest& part = part_at(request, i);
+    takes.push_back(parts_.strict.take_for(part, kept_from(part), context_.store,
+                                           !parts_.memory.claim_strict_key(part), window));
+  }
+  parts_.strict.decide(std::move(requester), std::move(takes), now.slow);
+  return std::nullopt;
+}
+
+OwnerPath::Hold OwnerPath::take_beside_log(OwnerRequest& request, Logged logged, Instant now,
+                                           DecisionReply& out) {
+  const bool has_others = std::cmp_less_equal(std::popcount(logged), request.others.size());
+  if (has_others) {
     parts_.owned.want(now);
     if (!parts_.owned.in_authority(now)) {
       return wait_for_log(request);
     }
-    const bool fits =
-        parts_.strict.surely_fits(request, floor, context_.store, parts_.sessions.stamp(now.slow));
-    DecisionReply others;
-    if (const Hold reason =
-            take_jointly(request, fits ? First::kLog : First::kLogInDoubt, now, others)) {
-      return reason;
-    }
-    if (others.spared && !request.peeks()) {
-      request.screening.is_spared = request.screening.refusal_counts_towards_ban = true;
-    }
-    requester.others = std::make_shared<const DecisionReply>(std::move(others));
   }
-  if (parts_.repeated.begin_logging(request)) {  // else it is asked again
-    const std::optional<UseReport>& report = *asked.report;
-    const std::int64_t window = report
-                                    ? parts_.owned.quotas().window_before(
-                                          *request.found.table, asked.ledger.key, report->age, now)
-                                    : 0;
-    parts_.strict.decide(std::move(requester), request, floor, context_.store,
-                         !parts_.memory.claim_strict_key(request), now.slow, window);
+  bool fits = has_others;
+  bool is_held_back = false;  // by a ban or a queue, of which the log knows nothing
+  for (const std::size_t i : parts_in(logged)) {
+    const OwnerRequest& part = part_at(request, i);
+    is_held_back = is_held_back || part.peeks();
+    fits = fits && parts_.strict.surely_fits(part, kept_from(part), context_.store,
+                                             parts_.sessions.stamp(now.slow));
+  }
+  if (const Hold reason = take_jointly(request, logged, !fits, now, out)) {
+    return reason;
+  }
+  for (const std::size_t i : parts_in(logged)) {
+    OwnerRequest& part = part_at(request, i);
+    if (bool& spared = part_at(out, i).spared; (spared || is_held_back) && !part.peeks()) {
+      spared = part.screening.is_spared = part.screening.refusal_counts_towards_ban = true;
+    }
   }
   return std::nullopt;
 }
 
-OwnerPath::Hold OwnerPath::take_jointly(OwnerRequest& request, First first, Instant now,
-                                        DecisionReply& out) {
-  const std::size_t from_part = first == First::kOwner ? 0 : 1;
-  std::vector<DecisionReply> replies(request.others.size() + 1);
+OwnerPath::Hold OwnerPath::take_jointly(OwnerRequest& request, Logged logged, bool in_doubt,
+                                        Instant now, DecisionReply& out) {
+  out.others.resize(request.others.size());
+  const Logged of_owner = ~logged & (~Logged{0} >> (31 - request.others.size()));
   // Whether its trial lets the other parts be taken, if it is enforced.
   const auto passes = [&](const OwnerRequest& part, const DecisionReply& trial) {
     return trial.verdict == Verdict::kAdmitted &&
            (!part.peeks() || parts_.owned.has_charged(part.asked.ticket));
   };
   bool is_refused = false;
-  for (std::size_t i = from_part; i < replies.size(); ++i) {
+  for (const std::size_t i : parts_in(of_owner)) {
     OwnerRequest& part = part_at(request, i);
     parts_.bans.screen(part, now);
     const Hold reason = screen(part, now);
@@ -283,29 +359,28 @@ OwnerPath::Hold OwnerPath::take_jointly(OwnerRequest& request, First first, Inst
       return reason.value_or(wait_for_log(part));
     }
     is_refused = is_refused || !(passes(part, *trial) || part.asked.is_excused(trial->verdict));
-    replies[i] = *std::move(trial);
+    set_part(out, i, *std::move(trial));
   }
-  const bool spares =
-      is_refused || (first == First::kLogInDoubt && context_.rules.bug != Bug::kHeldForRefusal);
-  for (std::size_t i = from_part; i < replies.size(); ++i) {
+  const bool spares = is_refused || (in_doubt && context_.rules.bug != Bug::kHeldForRefusal);
+  for (const std::size_t i : parts_in(of_owner)) {
     OwnerRequest& part = part_at(request, i);
-    DecisionReply& reply = replies[i];
+    DecisionReply& reply = part_at(out, i);
     const bool has_passed = passes(part, reply);
     const bool is_charged = parts_.owned.has_charged(part.asked.ticket);
     if (spares && (has_passed || part.asked.is_excused(reply.verdict)) && !is_charged) {
       COVERED("a part of a joint request is spared");
       reply.spared = part.screening.is_spared = true;
     } else if (has_passed && !is_charged) {
-      reply =
+      set_part(
+          out, i,
           parts_.owned.decide(part, now, Pass::kAfterTrial)
-              .value_or(DecisionReply{.ticket = part.asked.ticket, .verdict = Verdict::kNoRights});
+              .value_or(DecisionReply{.ticket = part.asked.ticket, .verdict = Verdict::kNoRights}));
     }
     conclude(part, reply, false, now);
   }
-  out = std::move(replies.front());
-  replies.erase(replies.begin());
-  out.others = std::move(replies);
-  out.spared = first == First::kOwner ? out.spared : is_refused;
+  for (const std::size_t i : parts_in(logged)) {
+    part_at(out, i).spared = is_refused;
+  }
   out.round.number = is_refused ? request.asked.round.number : out.round.number;
   return std::nullopt;
 }
@@ -337,28 +412,59 @@ void OwnerPath::conclude(const OwnerRequest& request, DecisionReply& reply, bool
   context_.totals.decided += asked.advance ? 0 : 1;
 }
 
-void OwnerPath::decided_strictly(const Requester& to, const StrictAnswer& answer, bool is_logged,
+void OwnerPath::decided_strictly(std::span<const Requester> requests,
+                                 std::span<const StrictAnswer> answers, bool is_logged,
                                  Instant now) {
+  for (const Requester& to : requests) {
+    const auto takes = static_cast<std::size_t>(std::popcount(to.logged));
+    if (takes > answers.size()) {
+      return;
+    }
+    reply_strictly(to, answers.first(takes), is_logged, now);
+    answers = answers.subspan(takes);
+  }
+}
+
+void OwnerPath::reply_strictly(const Requester& to, std::span<const StrictAnswer> answers,
+                               bool is_logged, Instant now) {
   static const DecisionRequest kUnwatched;  // no review has anything to say of it
-  const OwnerRequest request =
-      to.watched ? open(to.node, *to.watched, 0) : OwnerRequest(kUnwatched);
-  if (answer.applied == Applied::kNotStrict || parts_.bans.was_screened_early(request)) {
+  const auto open_part = [&](std::size_t i) {
+    return to.watched ? open(to.node, *to.watched, i) : OwnerRequest(kUnwatched);
+  };
+  if (std::ranges::contains(answers, Applied::kNotStrict, &StrictAnswer::applied) ||
+      std::ranges::any_of(parts_in(to.logged), [&](std::size_t i) {
+        return parts_.bans.was_screened_early(open_part(i));
+      })) {
     return send(to.node, parts_.rotation.not_here<DecisionReply>(to.ticket, false));
   }
-  DecisionReply reply = StrictBatches::reply_to(to.ticket, answer);
-  conclude(request, reply, true, now);
-  if (const auto attempt = parts_.repeated.note_logged(reply);
-      attempt && (!reply.again || reply.call != 0)) {
-    parts_.owned.note_charge(reply, *attempt, now);
+  DecisionReply whole = to.others ? *to.others : DecisionReply();
+  std::uint64_t round = whole.round.number;
+  auto answer = answers.begin();
+  for (const std::size_t i : parts_in(to.logged)) {
+    OwnerRequest part = open_part(i);
+    if (answer->spared && !part.peeks()) {
+      part.screening.is_spared = part_at(whole, i).spared = true;
+    }
+    DecisionReply reply =
+        StrictBatches::reply_to(i == 0 ? to.ticket : part.asked.ticket, *answer++);
+    reply.spared = part_at(whole, i).spared;
+    conclude(part, reply, true, now);
+    const bool has_taken = reply.verdict == Verdict::kAdmitted && !part.peeks();
+    const auto attempt = i == 0      ? parts_.repeated.note_logged(reply)
+                         : has_taken ? std::optional(part.asked.attempt)
+                                     : std::nullopt;
+    if (attempt && !reply.spared && (!reply.again || reply.call != 0)) {
+      parts_.owned.note_charge(reply, *attempt, now);
+    }
+    round = std::max(round, reply.round.number);
+    set_part(whole, i, std::move(reply));
   }
+  whole.round.number = round;
   if (!to.others) {
-    return send(to.node, std::move(reply));
+    return send(to.node, std::move(whole));
   }
-  reply.others = to.others->others;
-  reply.spared = to.others->spared;
-  reply.round.number = std::max(reply.round.number, to.others->round.number);
   // A commit proves that this node still led when it took the other parts.
-  send_decision(to.node, std::move(reply), is_logged ? base::kNever : parts_.owned.until(), now);
+  send_decision(to.node, std::move(whole), is_logged ? base::kNever : parts_.owned.until(), now);
 }
 
 void OwnerPath::send_decision(NodeId to, DecisionReply&& reply, base::TimePoint expires,

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <initializer_list>
 #include <optional>
+#include <span>
 
 #include "node/features/bans/leader/ban_gate.h"
 #include "node/features/regions/leader/given_advances.h"
@@ -59,9 +60,9 @@ class OwnerPath {
     }
     return reply;
   }
-  // A strict limit has decided: in the log, or from the applied state.
-  void decided_strictly(const Requester& to, const StrictAnswer& answer, bool is_logged,
-                        Instant now);
+  // Strict limits have decided the takes of these requests: in the log, or from the applied state.
+  void decided_strictly(std::span<const Requester> requests, std::span<const StrictAnswer> answers,
+                        bool is_logged, Instant now);
   // Sends the held requests on their way again: all with this reason, or those of one key.
   void resume(Wait reason, Instant now, const KeyHash* key = nullptr);
   // Nothing was taken for them, so they may ask again.
@@ -83,12 +84,9 @@ class OwnerPath {
  private:
   // Nothing: the request is on its way, or has ended.
   using Hold = std::optional<Wait>;
-  // Who decides the first part of a joint request.
-  enum class First : std::uint8_t {
-    kOwner,
-    kLog,        // which will admit it
-    kLogInDoubt  // so the other parts are spared, lest they lack for other requests meanwhile (J4)
-  };
+  // The parts of a request that the log decides, as in Requester::logged.
+  using Logged = std::uint32_t;
+  static_assert(kRequestLimitsMax <= 32);
 
   [[nodiscard]] OwnerRequest open(NodeId from, const HeldRequest& held, std::size_t part) const;
   void decide_or_hold(NodeId from, HeldRequest held, Instant now);
@@ -96,13 +94,20 @@ class OwnerPath {
   [[nodiscard]] bool can_decide(const OwnerRequest& request) const;
   // The reply to a joint request that is sent back or declined. Nothing: decide it.
   [[nodiscard]] std::optional<DecisionReply> screen_others(const OwnerRequest& request,
-                                                           bool is_strict, Instant now) const;
+                                                           Logged logged, Instant now) const;
   Hold screen(OwnerRequest& request, Instant now);
   bool awaits_refill(const OwnerRequest& request, Instant now);
   Hold take_from_owner(OwnerRequest& request, Instant now);
-  Hold take_from_log(OwnerRequest& request, Instant now);
-  // Takes all parts or none. Of a first part for the log, `out` says only whether it is spared.
-  Hold take_jointly(OwnerRequest& request, First first, Instant now, DecisionReply& out);
+  Hold screen_for_log(OwnerRequest& request, Logged logged, Instant now);
+  Hold take_from_log(OwnerRequest& request, Logged logged, Instant now);
+  // Decides the other parts of a joint request beside those for the log, and notes who is spared.
+  Hold take_beside_log(OwnerRequest& request, Logged logged, Instant now, DecisionReply& out);
+  // Takes all parts or none. Of those for the log, `out` says only whether they are spared.
+  // `in_doubt`: the log may refuse, so the others are spared, lest they lack meanwhile (J4).
+  Hold take_jointly(OwnerRequest& request, Logged logged, bool in_doubt, Instant now,
+                    DecisionReply& out);
+  void reply_strictly(const Requester& to, std::span<const StrictAnswer> answers, bool is_logged,
+                      Instant now);
   void conclude(const OwnerRequest& request, DecisionReply& reply, bool is_strict, Instant now);
   std::optional<DecisionReply> decide_beside_bans(const KeyRequest& take, Instant now);
 

@@ -378,9 +378,7 @@ void ShardLeader::answer(const Proposal& proposal, const Outcome& outcome, Insta
     accepted_.answered(reply, now.slow);
     send(proposal.submitted->node, std::move(reply));
   }
-  for (std::size_t i = 0; i < proposal.takes.size() && i < outcome.answers.size(); ++i) {
-    path_.decided_strictly(proposal.takes[i], outcome.answers[i], true, now);
-  }
+  path_.decided_strictly(proposal.takes, outcome.answers, true, now);
   for (std::size_t i = 0; i < proposal.settles.size() && i < outcome.settled.size(); ++i) {
     send(proposal.settles[i].node,
          SettlementReply{.ticket = proposal.settles[i].ticket, .settled = outcome.settled[i]});
@@ -518,23 +516,20 @@ void ShardLeader::thin_strict(Instant now) {
     repeated_.end_logging(one.ticket);
   }
   Outcome outcome;
-  StrictBatches::Batch unlogged = strict_.take_unchanging([&](const StrictTake& take) {
-    const auto answer = context_.store.preview(take, stamp(now));
-    if (!answer) {
+  StrictBatches::Batch unlogged = strict_.take_unchanging([&](std::span<const StrictTake> takes) {
+    if (!context_.store.preview(takes, stamp(now), outcome.answers)) {
       return false;
     }
     owned_.want(now);
-    if (!owned_.in_authority(now) || owned_.change_under_way()) {
-      return false;
-    }
-    outcome.answers.push_back(*answer);
-    return true;
+    const bool may_answer = owned_.in_authority(now) && !owned_.change_under_way();
+    outcome.answers.resize(outcome.answers.size() - (may_answer ? 0 : takes.size()));
+    return may_answer;
   });
   unlogged.command.stamp = stamp(now);
   StrictBatches::add_waits(unlogged.command, room_waits(now), owned_.quotas(), outcome);
-  for (std::size_t i = 0; i < unlogged.takes.size(); ++i) {
-    path_.decided_strictly(unlogged.takes[i], outcome.answers[i], false, now);
-    repeated_.end_logging(unlogged.takes[i].ticket);
+  path_.decided_strictly(unlogged.takes, outcome.answers, false, now);
+  for (const Requester& one : unlogged.takes) {
+    repeated_.end_logging(one.ticket);
   }
 }
 

@@ -2,19 +2,28 @@
 
 #include <algorithm>
 #include <bitset>
+#include <iterator>
 
 #include "node/types/key_space.h"
 
 namespace brigade::node {
 namespace {
 
-template <class Queue, class One>
-void take_first(Queue& waiting, std::size_t most, std::vector<Requester>& requesters,
-                std::vector<One>& commands) {
-  for (most = std::min(most, waiting.size()); most > 0; --most) {
-    requesters.push_back(std::move(waiting.front().from));
-    commands.push_back(std::move(waiting.front().command));
-    waiting.pop_front();
+void add_takes(const Requester& from, std::vector<StrictTake>&& takes,
+               StrictBatches::Batch& batch) {
+  batch.takes.push_back(from);
+  std::ranges::move(takes, std::back_inserter(batch.command.takes));
+}
+
+template <class Takes, class Settles>
+void take_first(Takes& takes, Settles& settles, std::size_t most, StrictBatches::Batch& batch) {
+  for (; !takes.empty() && batch.command.takes.size() + takes.front().command.size() <= most;
+       takes.pop_front()) {
+    add_takes(takes.front().from, std::move(takes.front().command), batch);
+  }
+  for (; !settles.empty() && batch.settles.size() < most; settles.pop_front()) {
+    batch.settles.push_back(std::move(settles.front().from));
+    batch.command.settles.push_back(std::move(settles.front().command));
   }
 }
 
@@ -53,55 +62,58 @@ void tell_sliding_times(const StrictTake& take, const TokenStore& store, ShardTi
 
 }  // namespace
 
-void StrictBatches::decide(Requester from, const OwnerRequest& request, Tokens floor,
-                           const TokenStore& store, bool no_room, base::TimePoint now,
-                           std::int64_t window) {
+StrictTake StrictBatches::take_for(const OwnerRequest& request, Tokens floor,
+                                   const TokenStore& store, bool no_room,
+                                   std::int64_t window) const {
   const DecisionRequest& asked = request.asked;
-  if (takes_.size() >= kTakesMax) {
-    return;  // it is asked again
-  }
-  if (takes_.empty()) {
-    waiting_costs_ = {};
-  }
-  Tokens& waiting = waiting_costs_[asked.ledger.key.low % waiting_costs_.size()];
-  waiting = capped(waiting + (request.peeks() ? Tokens{} : asked.cost));
-  if (request.screening.ban != Screening::Ban::kUnconcerned || asked.queue ||
-      request.screening.held_back) {
-    from.watched = std::make_shared<const HeldRequest>(
-        HeldRequest{.request = asked, .since = now, .screenings = {request.screening}});
-  }
-  takes_.push_back({std::move(from),
-                    StrictTake{.ledger = asked.ledger,
-                               .id = id_in_store(asked, store),
-                               .cost = asked.cost,
-                               .floor = floor,
-                               .peek = request.peeks(),
-                               .reserve = request.reserves(),
-                               .holder = asked.ticket,
-                               .charge = asked.charge,
-                               .no_room = no_room,
-                               .only_counts = asked.only_counts},
-                    now});
-  StrictTake& take = takes_.back().command;
-  take.priority = asked.priority;  // the limit may change before the take is applied
-  take.call = asked.call;
-  take.report = *asked.report;
+  StrictTake take{.ledger = asked.ledger,
+                  .id = id_in_store(asked, store),
+                  .cost = asked.cost,
+                  .floor = floor,
+                  .peek = request.peeks(),
+                  .reserve = request.reserves(),
+                  .holder = asked.ticket,
+                  .charge = asked.charge,
+                  .no_room = no_room,
+                  .priority = asked.priority,  // the limit may change before the take is applied
+                  .only_counts = asked.only_counts,
+                  .call = asked.call,
+                  .report = *asked.report};
   if (take.report) {
     take.report->window = window;
   }
   const ConfigRecord* limit = asked.key_text.empty() ? nullptr : store.limit(asked.ledger.limit);
   // A refund that is applied first may erase the key's counter, and its text with it. So may that
   // of a waiting request's earlier try.
-  const bool may_erase = may_refund_ || takes_.size() > kBatchMax || asked.queue;
+  const bool misses_next_entry = !takes_.empty() && waiting_takes_ + kRequestLimitsMax > kBatchMax;
+  const bool may_erase = may_refund_ || misses_next_entry || asked.queue;
   // A redacted text replaces the whole secret, which another caller may have had stored.
   const bool may_rename = KeySpace::is_redacted(asked.key_text);
-  may_refund_ = may_refund_ || take.report.has_value();
   if (limit != nullptr &&
       (!limit->spec.match.empty() ||
        (!request.peeks() && !no_room &&
         lacks_key_text(store.counters(), asked.ledger, may_erase || may_rename)))) {
     take.key_text = asked.key_text;
   }
+  return take;
+}
+
+void StrictBatches::decide(Requester from, std::vector<StrictTake> takes, base::TimePoint now) {
+  if (takes_.size() >= kTakesMax) {
+    return;  // it is asked again
+  }
+  if (takes_.empty()) {
+    waiting_costs_ = {};
+    waiting_takes_ = 0;
+  }
+  for (StrictTake& take : takes) {
+    Tokens& waiting = waiting_costs_[take.ledger.key.low % waiting_costs_.size()];
+    waiting = capped(waiting + (take.peek ? Tokens{} : take.cost));
+    take.joins_next = &take != &takes.back();
+    may_refund_ = may_refund_ || take.report.has_value();
+  }
+  waiting_takes_ += takes.size();
+  takes_.push_back({std::move(from), std::move(takes), now});
 }
 
 bool StrictBatches::surely_fits(const OwnerRequest& request, Tokens floor, const TokenStore& store,
@@ -157,8 +169,11 @@ std::vector<Requester> StrictBatches::take_overdue(
   std::vector<Requester> taken;
   if (!under_way_ && !takes_.empty() && (takes_.front().since < oldest || is_early)) {
     std::erase_if(takes_, [&](const auto& one) {
-      const bool overdue = (one.since < oldest || (is_early && is_early(one.command.ledger))) &&
-                           !one.command.charge && !one.command.only_counts;
+      const StrictTake& first = one.command.front();
+      const bool overdue =
+          (one.since < oldest ||
+           (is_early && std::ranges::any_of(one.command, is_early, &StrictTake::ledger))) &&
+          !first.charge && !first.only_counts;
       if (overdue) {
         taken.push_back(one.from);
       }
@@ -169,7 +184,7 @@ std::vector<Requester> StrictBatches::take_overdue(
 }
 
 StrictBatches::Batch StrictBatches::take_unchanging(
-    const std::function<bool(const StrictTake&)>& answers) {
+    const std::function<bool(std::span<const StrictTake>)>& answers) {
   Batch taken;
   if (under_way_) {
     return taken;
@@ -180,13 +195,16 @@ StrictBatches::Batch StrictBatches::take_unchanging(
     changed.set(bit_of(one.command.ledger));
   }
   std::erase_if(takes_, [&](const auto& one) {
-    const std::size_t bit = bit_of(one.command.ledger);
-    if (changed[bit] || !answers(one.command)) {
-      changed.set(bit);
+    const auto is_changed = [&](const StrictTake& take) {
+      return changed.test(bit_of(take.ledger));
+    };
+    if (std::ranges::any_of(one.command, is_changed) || !answers(one.command)) {
+      for (const StrictTake& take : one.command) {
+        changed.set(bit_of(take.ledger));
+      }
       return false;
     }
-    taken.takes.push_back(one.from);
-    taken.command.takes.push_back(one.command);
+    add_takes(one.from, std::vector(one.command), taken);
     return true;
   });
   return taken;
@@ -199,8 +217,8 @@ std::optional<StrictBatches::Batch> StrictBatches::next(ShardTime now) {
   under_way_ = true;
   sent_costs_ = waiting_costs_;
   Batch batch{.command = {.stamp = now}};
-  take_first(takes_, kBatchMax, batch.takes, batch.command.takes);
-  take_first(settles_, kBatchMax, batch.settles, batch.command.settles);
+  take_first(takes_, settles_, kBatchMax, batch);
+  waiting_takes_ -= batch.command.takes.size();
   const auto is_report = [](const StrictTake& take) { return take.report.has_value(); };
   may_refund_ = !batch.settles.empty() || std::ranges::any_of(batch.command.takes, is_report) ||
                 (may_refund_ && !takes_.empty());
@@ -212,8 +230,7 @@ std::optional<StrictBatches::Batch> StrictBatches::next(ShardTime now) {
 
 StrictBatches::Batch StrictBatches::clear() {
   Batch all;
-  take_first(takes_, SIZE_MAX, all.takes, all.command.takes);
-  take_first(settles_, SIZE_MAX, all.settles, all.command.settles);
+  take_first(takes_, settles_, SIZE_MAX, all);
   ended();
   settling_.clear();
   return all;

@@ -10,6 +10,7 @@
 #include <deque>
 #include <functional>
 #include <optional>
+#include <span>
 #include <unordered_set>
 #include <utility>
 #include <vector>
@@ -28,10 +29,13 @@ class StrictBatches {
   static constexpr std::size_t kTakesMax = 65'536;
   static constexpr std::size_t kSettlesMax = 8192;
 
-  // `floor`: what is kept from the class of this request. `no_room`: see StrictTake. `window`: as
-  // in UseReport.
-  void decide(Requester from, const OwnerRequest& request, Tokens floor, const TokenStore& store,
-              bool no_room = false, base::TimePoint now = {}, std::int64_t window = 0);
+  // The take of a request, or of a part of one, for the next call of decide(). `floor`: what is
+  // kept from its class. `no_room`: see StrictTake. `window`: as in UseReport.
+  [[nodiscard]] StrictTake take_for(const OwnerRequest& request, Tokens floor,
+                                    const TokenStore& store, bool no_room = false,
+                                    std::int64_t window = 0) const;
+  // The takes of one request go into one entry, which makes all of them or none.
+  void decide(Requester from, std::vector<StrictTake> takes, base::TimePoint now = {});
   // Whether the log would admit the request, also behind those that are on their way to it. It may
   // say no although the log would.
   [[nodiscard]] bool surely_fits(const OwnerRequest& request, Tokens floor, const TokenStore& store,
@@ -42,7 +46,7 @@ class StrictBatches {
   [[nodiscard]] bool empty() const { return takes_.empty() && settles_.empty(); }
   [[nodiscard]] bool full() const { return settles_.size() >= kSettlesMax; }
 
-  // An entry, and who waits for its answers, in the same order.
+  // An entry, and who waits for its answers, in the same order. A requester may have several takes.
   struct Batch {
     StrictBatch command;
     std::vector<Requester> takes;
@@ -55,7 +59,7 @@ class StrictBatches {
   std::vector<Requester> take_overdue(base::TimePoint now,
                                       const std::function<bool(const LedgerId&)>& is_early);
   // The same for those that `answers` has answered. It sees none that follows a change of its key.
-  Batch take_unchanging(const std::function<bool(const StrictTake&)>& answers);
+  Batch take_unchanging(const std::function<bool(std::span<const StrictTake>)>& answers);
   // Nothing waits, or another one is under way.
   std::optional<Batch> next(ShardTime now);
   // That was applied, or is in no log.
@@ -81,7 +85,8 @@ class StrictBatches {
     base::TimePoint since = {};
   };
 
-  std::deque<Queued<StrictTake>> takes_;
+  std::deque<Queued<std::vector<StrictTake>>> takes_;
+  std::size_t waiting_takes_ = 0;  // `takes_` has no more than so many
   std::deque<Queued<StrictSettle>> settles_;
   std::unordered_set<Ticket> settling_;  // of those
   // At least the costs of each key's takes, by its hash: those that wait, and those under way.

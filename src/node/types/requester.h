@@ -1,6 +1,7 @@
 // Whom a reply goes to.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 
 #include "node/types/messages.h"
@@ -13,10 +14,12 @@ struct HeldRequest;
 struct Requester {
   NodeId node;
   Ticket ticket = 0;
-  // Of a strict limit: the request, if a ban or a queue must review its reply. Else null.
+  // Of a strict limit: the request, if a ban or a queue must review its reply, or the log decides
+  // another part than the first. Else null.
   std::shared_ptr<const HeldRequest> watched = {};
   // Of a joint request: what its owner has decided about the other parts. Else null.
   std::shared_ptr<const DecisionReply> others = {};
+  std::uint32_t logged = 1;  // a bit for each part that the log decides, which has a take
   friend bool operator==(const Requester&, const Requester&) = default;
 };
 

@@ -15,7 +15,8 @@ TEST_CASE("all that wait are one entry, and the next one follows when that has e
   const TokenStore store(ShardId(0), 1);
   StrictBatches strict;
   CHECK_FALSE(strict.next(ShardTime(1)));
-  strict.decide({.node = NodeId(1), .ticket = 11}, take(11), Tokens::whole(5), store);
+  strict.decide({.node = NodeId(1), .ticket = 11},
+                {strict.take_for(take(11), Tokens::whole(5), store)});
   strict.settle(NodeId(2), settle(21), store);
   const auto first = strict.next(ShardTime(2));
   REQUIRE(first);
@@ -26,7 +27,7 @@ TEST_CASE("all that wait are one entry, and the next one follows when that has e
   CHECK(first->command.settles.size() == 1);
   CHECK(first->takes[0].node == NodeId(1));
   CHECK(first->settles[0].ticket == 21);
-  strict.decide({.node = NodeId(1), .ticket = 12}, take(12), {}, store);
+  strict.decide({.node = NodeId(1), .ticket = 12}, {strict.take_for(take(12), {}, store)});
   CHECK_FALSE(strict.next(ShardTime(3)));
   strict.ended();
   CHECK(strict.next(ShardTime(3))->takes[0].ticket == 12);
@@ -36,13 +37,29 @@ TEST_CASE("an entry takes so many, in the order in which they came") {
   const TokenStore store(ShardId(0), 1);
   StrictBatches strict;
   for (Ticket i = 0; i < StrictBatches::kBatchMax + 3; ++i) {
-    strict.decide({.node = NodeId(1), .ticket = i}, take(i), {}, store);
+    strict.decide({.node = NodeId(1), .ticket = i}, {strict.take_for(take(i), {}, store)});
   }
   CHECK(strict.next(ShardTime(1))->takes.size() == StrictBatches::kBatchMax);
   const StrictBatches::Batch rest = strict.clear();
   REQUIRE(rest.takes.size() == 3);
   CHECK(rest.takes[0].ticket == StrictBatches::kBatchMax);
   CHECK_FALSE(strict.next(ShardTime(1)));
+}
+
+TEST_CASE("the takes of one request are joined, and never in two entries") {
+  const TokenStore store(ShardId(0), 1);
+  StrictBatches strict;
+  for (Ticket i = 0; i < StrictBatches::kBatchMax; ++i) {
+    strict.decide({.node = NodeId(1), .ticket = i, .logged = 0b111},
+                  std::vector(3, strict.take_for(take(i), {}, store)));
+  }
+  const auto first = strict.next(ShardTime(1));
+  REQUIRE(first->command.takes.size() == 3 * (StrictBatches::kBatchMax / 3));
+  CHECK(first->takes.size() == StrictBatches::kBatchMax / 3);
+  for (std::size_t i = 0; i < first->command.takes.size(); ++i) {
+    CHECK(first->command.takes[i].joins_next == (i % 3 != 2));
+  }
+  CHECK(needed_version(first->command) == kJointTakesVersion);
 }
 
 TEST_CASE("a request goes by its former id only if the shard remembers that for its bucket") {
@@ -62,7 +79,8 @@ TEST_CASE("a request goes by its former id only if the shard remembers that for 
     request.id = settlement.id = kId;
     request.former_id = settlement.former_id = former;
     StrictBatches strict;
-    strict.decide({.node = NodeId(1), .ticket = request.ticket}, request, {}, store);
+    strict.decide({.node = NodeId(1), .ticket = request.ticket},
+                  {strict.take_for(request, {}, store)});
     strict.settle(NodeId(1), settlement, store);
     const StrictBatch entry = strict.next(ShardTime(1))->command;
     CHECK(entry.takes.at(0).id == used);
