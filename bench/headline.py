@@ -6,9 +6,11 @@ from web_rows import BUSY, LATENCY, QUIET, SERVERS, WHOLE
 
 
 def many_keys(figures: Figures) -> str:
-    rate, quota = ([f"{line.ratio:.1f}" for line in keyed(figures, limit, SINGLE)] for limit in ("100/m", "10,000 a day"))
+    rate, quota, shared = ([f"{line.ratio:.1f}" for line in keyed(figures, limit, SINGLE)]
+                           for limit in ("100/m", "10,000 a day", "shared 10,000 a day"))
     return (f"**At full load,** with `100/m` for each of a million keys, three nodes together use {rate[0]} times the CPU of one unreplicated Redis\n"
-            f"  with a Lua script. That is with Brigade's clients; with others it is {rate[1]} times. A daily quota takes {quota[0]} and {quota[1]} times.")
+            f"  with a Lua script. That is with Brigade's clients; with others it is {rate[1]} times. "
+            f"A daily quota, which is exact, takes {quota[0]} times, or {shared[0]} with `mode: shared`.")
 
 
 def modest_rate(figures: Figures) -> str:

@@ -35,7 +35,8 @@ LIMITS = {
     "second": Limit("100/s", {"rate": "100/s", "burst": 100}, 100, 1),
     "minute": Limit("100/m", {"rate": "100/m", "burst": 100}, 100, 60),
     "hour": Limit("1000/h", {"rate": "1000/h", "burst": 1000}, 1000, 3600),
-    "day": Limit("10,000 a day", {"mode": "shared", "window": "day", "burst": 10_000}, 10_000, 86_400),
+    "quota": Limit("10,000 a day", {"window": "day", "burst": 10_000}, 10_000, 86_400),
+    "day": Limit("shared 10,000 a day", {"mode": "shared", "window": "day", "burst": 10_000}, 10_000, 86_400),
     "strict": Limit("strict 100/m", {"rate": "100/m", "burst": 100, "mode": "strict"}, 100, 60),
 }
 THREE = "three"  # stands for these limits in one request
@@ -43,7 +44,7 @@ THREE_LIMITS = ("second", "minute", "day")
 
 
 def title(name: str) -> str:
-    return "100/s, 100/m and a day in one request" if name == THREE else LIMITS[name].title
+    return "100/s, 100/m and a shared day in one request" if name == THREE else LIMITS[name].title
 
 
 def declaration(name: str) -> dict[str, str | int]:

@@ -28,7 +28,7 @@ def beside(options: argparse.Namespace, case: str, sides: dict[str, Side], redis
 def row_47(options: argparse.Namespace) -> list[Line]:
     """Each case has servers of its own, so that no work on earlier keys is counted."""
     lines = []
-    for name in ("second", "minute", "day", THREE):
+    for name in ("second", "minute", "quota", "day", THREE):
         with Bench(options.disk) as bench:
             cluster = Cluster(bench)
             sides: dict[str, Side] = {OWNER: functools.partial(AtOwners(cluster).measure, name), ANY: functools.partial(cluster.measure, name)}

@@ -12,7 +12,7 @@ from tables import CHARTS, TABLES
 
 # The rows of the page with their flags, which must let all of them finish in 40 minutes on two cores.
 FLAGS = {
-    "many-keys": "--runs 3 --seconds 2 --spreads uniform --limits second minute day strict three",
+    "many-keys": "--runs 3 --seconds 2 --spreads uniform --limits second minute quota day strict three",
     "paid": "--runs 3",
     "modest-rate": "--runs 3",
     "web": "",
@@ -64,6 +64,8 @@ def measured_blocks(figures: Figures, note: str = "") -> dict[str, str]:
     for name, text in headline.BLOCKS.items():
         with contextlib.suppress(NotMeasured):
             texts[name] = text(figures)
+    with contextlib.suppress(NotMeasured):
+        texts["headline"] = "\n".join(f"* {item(figures)}" for item in headline.ITEMS)
     return texts
 
 

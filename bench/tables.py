@@ -29,7 +29,7 @@ def keyed_cpu(figures: Figures, limit: str, how: str) -> list[float]:
 
 def cpu_chart(figures: Figures) -> str:
     groups = {f"{limit}{suffix}": keyed_cpu(figures, limit, how) for suffix, how in (("", SINGLE), (", pipelined", PIPELINED))
-              for limit in ("100/m", "10,000 a day")}
+              for limit in ("100/m", "shared 10,000 a day")}
     sides = ("three nodes, at the owner", "three nodes, at any node", "one Redis with the script")
     return charts.bars("CPU for one decision, in microseconds", list(groups),
                        {side: [cpu[i] for cpu in groups.values()] for i, side in enumerate(sides)})
