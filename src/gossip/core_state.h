@@ -19,6 +19,7 @@ namespace brigade::gossip {
 // One protocol period: is `target` there?
 struct ProbeRound {
   NodeId target;
+  Incarnation incarnation;  // the target's, when the round began
   ProbeSeq seq;
   TimePoint started;
   TimePoint widens;  // when others are asked; kNever once they were

@@ -58,6 +58,7 @@ void Core::State::start_probe() {
   }
   round.emplace();
   round->target = target;
+  round->incarnation = members.find(target)->member.incarnation;
   round->seq = ProbeSeq(++last_seq);
   round->started = now;
   round->widens = now + config.probe_timeout;
@@ -98,10 +99,12 @@ void Core::State::conclude_probe() {
   worsen(failed.helped ? silent : 1U);
   probe_at = now;
   const Peer* target = members.find(failed.target);
-  if (target != nullptr && is_live(target->member.state)) {
-    const Incarnation incarnation = target->member.incarnation;
+  // A target that has restarted meanwhile never got the ping.
+  if (target != nullptr && is_live(target->member.state) &&
+      target->member.incarnation == failed.incarnation) {
     out->note("gossip-probe-failed", failed.target.value(), health);
-    hear_of_peer(MemberUpdate{failed.target, MemberState::kSuspect, incarnation, self.id, nullptr});
+    hear_of_peer(
+        MemberUpdate{failed.target, MemberState::kSuspect, failed.incarnation, self.id, nullptr});
   }
 }
 

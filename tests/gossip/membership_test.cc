@@ -272,6 +272,23 @@ TEST_CASE("a restarted member is back at once, with a higher incarnation") {
   CHECK(world.core(0).find(world.id(2))->incarnation.starts() == 2);
 }
 
+TEST_CASE("a probe that a member missed before its restart does not make it a suspect") {
+  for (int down_ms = 100; down_ms < 2000; down_ms += 150) {
+    CAPTURE(down_ms);
+    Cluster world(3);
+    world.crash(2);
+    world.run_for(milliseconds(down_ms));
+    world.start(2);
+    int suspected = 0;
+    for (int step = 0; step < 600; ++step) {
+      world.run_for(milliseconds(5));
+      const bool is_known = world.core(0).find(world.id(2))->incarnation.starts() == 2;
+      suspected += is_known && world.state(0, 2) != MemberState::kAlive ? 1 : 0;
+    }
+    CHECK(suspected == 0);
+  }
+}
+
 TEST_CASE("members that move one after the other find each other, in any order") {
   std::vector<std::size_t> order{0, 1, 2};
   do {
