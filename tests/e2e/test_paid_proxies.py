@@ -84,5 +84,5 @@ def test_an_id_that_never_changes_is_charged(terms: str, limits: str) -> None:
                 connection.request("GET", f"/v1/check/{limits}&key=acme&undecided=503&id=$request_id")
                 return connection.getresponse().status
 
-        assert [status() for _ in range(15)] == [200] * (3 + 10) + [429] * 2
+        assert [status() for _ in range(45)] == [200] * (3 + 40) + [429] * 2
         until(lambda: "the same `id` with many checks" in one.said(), "the node warns")

@@ -33,7 +33,7 @@ def relayed(node: Node, proxy: str, answers: HeldAnswers) -> list[str]:
     return [f"{HOST}:{answers.relay(port)}" for _ in range(3)]
 
 
-@pytest.mark.parametrize("loss", ["late", "cut"])
+@pytest.mark.parametrize("loss", ["late", "cut", "cut-slowly"])
 @pytest.mark.parametrize("proxy", PROXIES)
 def test_a_call_without_an_answer_is_served_and_billed_once_at_most(node: Node, tmp_path: pathlib.Path, proxy: str, loss: str) -> None:
     if not is_installed(proxy):
@@ -42,7 +42,7 @@ def test_a_call_without_an_answer_is_served_and_billed_once_at_most(node: Node, 
     service, quota = PaidService([customer, "other"]), ENVOY_QUOTA if proxy == "envoy" else "calls"
     with paid_proxy(proxy, Site(tmp_path, service, relayed(node, proxy, answers))) as port:
         visit(port, "/", {"X-Api-Key": "sk_other"})  # some proxies repeat only on a connection that they have used before
-        answers.cut = loss == "cut"
+        answers.cut, answers.cut_after_s = loss != "late", 0.035 if loss == "cut-slowly" else 0  # the node counts each slow try as a repeat
         with answers.held():
             assert visit(port, "/", {"X-Api-Key": f"sk_{customer}"}) == 200
         assert billed(node, quota, customer) <= service.ledger()[customer] == 1

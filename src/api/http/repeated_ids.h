@@ -16,7 +16,8 @@ namespace brigade::api {
 
 class RepeatedIds {
  public:
-  static constexpr int kFreeRepeats = 10;
+  // With HAProxy's recipe, a check is sent up to four times, and each time tries up to ten nodes.
+  static constexpr int kFreeRepeats = 40;
   static constexpr std::size_t kMost = 4096;
   // Caddy tries a node that cuts its connections twenty times within this time.
   static constexpr base::Duration kOneRepeat = base::milliseconds(25);

@@ -236,9 +236,9 @@ TEST_CASE("a check that a drain interrupts is asked again") {
 
 TEST_CASE("a proxy's burst of retries does not use up the free repeats of its id") {
   RepeatedIds ids;
-  for (int ms = 0; ms < 300; ++ms) {
+  for (int ms = 0; ms < 1100; ++ms) {
     ids.note("7", base::TimePoint() + base::milliseconds(ms));
-    CHECK(ids.is_overused("7") == (ms >= 225));
+    CHECK(ids.is_overused("7") == (ms >= 975));
   }
 }
 

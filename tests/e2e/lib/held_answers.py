@@ -3,6 +3,7 @@
 import contextlib
 import socket
 import threading
+import time
 from collections.abc import Iterator
 
 from lib.nodes import HOST, PATIENCE
@@ -13,6 +14,7 @@ class HeldAnswers:
         self.flowing = threading.Event()
         self.flowing.set()
         self.cut = False  # answers are replaced by the end of their connection
+        self.cut_after_s = 0.0
 
     def relay(self, port: int) -> int:
         """A port that leads to this one."""
@@ -42,5 +44,6 @@ class HeldAnswers:
                 if answers:
                     self.flowing.wait(PATIENCE)
                 sink.sendall(data)
+            time.sleep(self.cut_after_s if answers else 0)
         with contextlib.suppress(OSError):
             sink.shutdown(socket.SHUT_WR)
