@@ -647,6 +647,7 @@ paths:
       parameters:
         - {name: limit, in: query, description: Only this limit., schema: {type: string}}
         - {name: key, in: query, description: Only this key. It needs `limit`., schema: {type: string}}
+        - {name: odd_numbers, in: query, description: Only keys that a spreadsheet may rewrite as numbers., schema: {type: boolean}}
       responses:
         "200":
           description: An entry for each key and limit.

@@ -526,7 +526,7 @@ struct SurveyRequest {
   onlyOverrides @13 :Bool;
   bans @14 :Bans.BansQuery;  # null: none are asked for
   notices @15 :Counters.NoticesQuery;  # null: none
-  onlyDeclared @16 :Bool;
+  filter @16 :UInt8;  # node::KeyFilter
 }
 
 struct SurveyReply {

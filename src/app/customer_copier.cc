@@ -99,7 +99,10 @@ void CustomerCopier::begin(const SharedJob& job) {
     end(job, nullptr);
     return;
   }
-  admin_.admin(node::ListPlans{}, job->who, [this, job, sources](node::AdminReply&& reply) {
+  // Without a gain, only a plan that a limit lacks is copied.
+  const bool gained = std::ranges::any_of(job->targets, has_gained);
+  const node::ListPlans wanted{.filter = gained ? node::KeyFilter::kAll : node::KeyFilter::kUneven};
+  admin_.admin(wanted, job->who, [this, job, sources](node::AdminReply&& reply) {
     auto* const list = std::get_if<node::PlanList>(&reply);
     if (list == nullptr || list->entries.empty()) {
       end(job, std::get_if<node::Refusal>(&reply));

@@ -209,6 +209,17 @@ std::string_view trim_blanks(std::string_view text) {
   return text.substr(0, text.find_last_not_of(kBlanks) + 1);
 }
 
+bool is_odd_number(std::string_view text) {
+  constexpr std::string_view kDecimalDigits = "0123456789";
+  constexpr std::size_t kDigitsKept = 15;
+  if (text.find_first_not_of(kDecimalDigits) == std::string_view::npos) {
+    return text.size() > kDigitsKept || (text.size() > 1 && text.front() == '0');
+  }
+  const auto is_of_word = [](char c) { return c >= 'a' && c <= 'z' && c != 'e'; };
+  return text.find_first_of(kDecimalDigits) != std::string_view::npos &&
+         std::ranges::none_of(ascii_lower(text), is_of_word);
+}
+
 std::string ascii_lower(std::string_view text) {
   std::string lower(text);
   for (char& c : lower) {

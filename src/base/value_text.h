@@ -49,6 +49,10 @@ bool has_doubtful_point(std::string_view text);
 // differs from the decimal reading: 8 for "010".
 std::optional<std::int64_t> octal_reading(std::string_view text);
 
+// Whether a spreadsheet may take the text for a number, and write that number in another way:
+// "00042", "1,042", "5%". False for "1042" and for words.
+bool is_odd_number(std::string_view text);
+
 // ---- for other parsers ----
 
 // No value is longer. This bounds the work on a text of any size.

@@ -344,15 +344,22 @@ std::string new_keys_text(std::size_t count) {
                           (count == 1 ? " key is" : " keys are") + " new, with no plan so far\n";
 }
 
-// The keys of a small file, or none if all must be read. A key that reads as a number is compared
-// with all known keys.
-std::vector<std::string> keys_to_look_up(const recording::PlanFile& file) {
+// The queries for what a small file is compared with, or one for all keys. A plain number may be a
+// rewritten odd one. An odd one may stand for a known key in any form.
+std::vector<std::string> queries_for(const recording::PlanFile& file) {
   constexpr std::size_t kLookedUpMax = 20;
-  const auto is_number = [](const std::string& key) { return !recording::numbers_in(key).empty(); };
-  if (file.keys->size() > kLookedUpMax || std::ranges::any_of(*file.keys, is_number)) {
-    return {};
+  std::set<std::string> queries;
+  for (const std::string& key : *file.keys) {
+    const bool is_number = !recording::numbers_in(key).empty();
+    if (file.keys->size() > kLookedUpMax || (is_number && base::is_odd_number(key))) {
+      return {""};
+    }
+    queries.insert("&key=" + percent_encoded(key));
+    if (is_number) {
+      queries.emplace("&odd_numbers=true");
+    }
   }
-  return {file.keys->begin(), file.keys->end()};
+  return {queries.begin(), queries.end()};
 }
 
 int refuse_import(const base::Error& mistakes) {
@@ -371,7 +378,7 @@ int import_plans(const NodeFlags& flags, const WantedImport& wanted) {
     return refuse_import(file.error());
   }
   ClusterPlans plans;
-  if (fetch_plans(flags, plans, keys_to_look_up(*file)) != kOk) {
+  if (fetch_plans(flags, plans, queries_for(*file)) != kOk) {
     return kFailed;
   }
   PlanComparison comparison(plans, *file, input.name());

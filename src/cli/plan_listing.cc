@@ -149,7 +149,8 @@ std::pair<std::string, std::string> key_cells(const std::string& key) {
 
 }  // namespace
 
-int fetch_plans(const NodeFlags& flags, ClusterPlans& plans, std::span<const std::string> keys) {
+int fetch_plans(const NodeFlags& flags, ClusterPlans& plans,
+                const std::vector<std::string>& queries) {
   const auto keep_limits = [&](const std::string& answer) {
     auto limits = api::read_served_limits(answer, "the node's answer");
     if (limits) {
@@ -163,16 +164,13 @@ int fetch_plans(const NodeFlags& flags, ClusterPlans& plans, std::span<const std
   // One answer about all limits could be too large.
   for (const bucket::LimitSpec& limit : plans.limits) {
     const std::string target = "/v1/plans?limit=" + percent_encoded(limit.name);
-    for (std::size_t i = 0; code == kOk && !limit.plans.empty() && (i == 0 || i < keys.size());
-         ++i) {
+    for (std::size_t i = 0; code == kOk && !limit.plans.empty() && i < queries.size(); ++i) {
       json answer;
-      code = fetch(flags,
-                   {.target = keys.empty() ? target : target + "&key=" + percent_encoded(keys[i])},
-                   answer);
+      code = fetch(flags, {.target = target + queries[i]}, answer);
       add_plan_entries(answer, limit, plans.entries);
     }
   }
-  // A node of 0.4.0 lists all keys, whichever it is asked for.
+  // A key may be in two answers.
   const auto identity = [](const PlanEntry& one) { return std::tie(one.key, one.limit); };
   std::ranges::stable_sort(plans.entries, {}, identity);
   plans.entries.erase(std::ranges::unique(plans.entries, {}, identity).begin(),

@@ -14,9 +14,9 @@ struct ClusterPlans {
   std::vector<bucket::LimitSpec> limits = {};  // those with `per: key`, by name
   std::vector<node::PlanEntry> entries = {};   // of those with plans, by key and limit
 };
-// Returns the exit code. With `keys`, the entries of other keys may be left out.
+// Returns the exit code. Each of `queries` is appended to a request for a limit's entries.
 int fetch_plans(const NodeFlags& flags, ClusterPlans& plans,
-                std::span<const std::string> keys = {});
+                const std::vector<std::string>& queries = {""});
 
 // A row for each key, or more if its limits differ.
 std::string plans_table(const ClusterPlans& plans);

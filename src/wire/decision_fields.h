@@ -129,7 +129,7 @@ void fields(auto io, Is<node::SurveyRequest> auto& message) {
   FIELD(KeysPerShard, message.keys_per_shard);
   STRUCT_IF_ANY(KeysFrom, message.keys_from);
   FIELD(OnlyOverrides, message.only_overrides);
-  FIELD(OnlyDeclared, message.only_declared);
+  CHOICE(Filter, message.filter, node::KeyFilter::kUneven, "filter");
   STRUCT_IF(Bans, message.bans, message.bans.most > 0);
   STRUCT_IF(Notices, message.notices, message.notices.most > 0 || !message.notices.after.empty());
   FIELD(Explain, message.explain);

@@ -90,7 +90,7 @@ constexpr std::array<std::uint64_t, 51> kMessages{
     17481081761299417759U,  // ProposeReply
     14073997648783580514U,  // TransferRequest
     8782160568945710648U,   // TransferReply
-    18245879247322500366U,  // SurveyRequest
+    17038408446863123508U,  // SurveyRequest
     9622399588283036007U,   // SurveyReply
     50066641168889973U,     // ReplicaGone
     14313447198215912095U,  // SnapshotPart

@@ -22,6 +22,9 @@ constexpr auto last(adapt::Reason) {
 constexpr auto last(node::DeputyReply::State) {
   return node::DeputyReply::State::kDeclined;
 }
+constexpr auto last(node::KeyFilter) {
+  return node::KeyFilter::kUneven;
+}
 constexpr auto last(node::Source) {
   return node::Source::kShadow;
 }

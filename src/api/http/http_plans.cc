@@ -121,6 +121,11 @@ std::variant<AdminCall, HttpResponse> list_plans_call(const HttpRequest& request
   if (wanted.limit.empty() && !wanted.key.empty()) {
     return bad_request("key: expected it only with `limit`");
   }
+  const auto odd_numbers = query_flag(request.query, "odd_numbers");
+  if (!odd_numbers) {
+    return bad_request("odd_numbers: expected true or false");
+  }
+  wanted.filter = *odd_numbers ? node::KeyFilter::kOddNumbers : node::KeyFilter::kAll;
   return AdminCall{.request = std::move(wanted),
                    .render = rendered<node::PlanList>(&plans_response)};
 }

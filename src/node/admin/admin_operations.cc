@@ -24,7 +24,7 @@ constexpr Duration kHeldFor = base::seconds(4);
 AdminOperations::AdminOperations(const NodeContext& node, Sessions& sessions, LocalLimits& limits,
                                  Lifecycle& lifecycle, Traffic traffic)
     : recovery_(node, lifecycle.host(), limits, sessions),
-      responder_(node.replicas, limits, changes_, traffic.history),
+      responder_(node.replicas, node.config.key_seed, limits, changes_, traffic.history),
       transfers_(node, limits),
       peeks_(node.outbox, std::move(traffic.acquire)),
       context_{.node = node,

@@ -47,10 +47,11 @@ class ListPlansCommand final : public KeyListingCommand {
   ListPlansCommand(AdminContext& context, ListPlans request)
       : KeyListingCommand(context),
         limit_(std::move(request.limit)),
-        key_(std::move(request.key)) {}
+        key_(std::move(request.key)),
+        filter_(request.filter) {}
 
   std::optional<Refusal> start(Ticket ticket, Instant now) override {
-    SurveyRequest survey{.ticket = ticket, .keys = true, .partial = true};
+    SurveyRequest survey{.ticket = ticket, .keys = true, .partial = true, .filter = filter_};
     survey.only = context_.keys().only({.limit = limit_, .key = key_});
     start_survey(std::move(survey), now);
     return std::nullopt;
@@ -79,6 +80,7 @@ class ListPlansCommand final : public KeyListingCommand {
 
   std::string limit_;
   std::string key_;
+  KeyFilter filter_;
   PlanList list_;
 };
 

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "bucket/limit_kind.h"
-#include "node/store/key_limits.h"
 #include "node/store/request_ids.h"
+#include "node/store/token_store.h"
 #include "node/types/key_layers.h"
 
 namespace brigade::node {
@@ -59,7 +59,12 @@ LedgerId KeyCommands::only(const ListOverrides& wanted) const {
           .key = wanted.key.empty() ? KeyHash{} : KeySpace(wanted.limit, seed_).hash(wanted.key)};
 }
 
-void add_wanted_keys(const KeyLimits& keys, const SurveyRequest& request, SurveyReply& reply) {
+void add_wanted_keys(const TokenStore& store, const KeySeed& seed, const SurveyRequest& request,
+                     SurveyReply& reply) {
+  const KeyLimits& keys = store.key_limits();
+  if (request.filter == KeyFilter::kUneven && seed.one_owner && keys.is_even(store.limits())) {
+    return;
+  }
   const LedgerId& only = request.only;
   if (only.key != KeyHash{}) {
     const KeyRecord* const one = keys.record(only.key);
@@ -88,7 +93,7 @@ void add_wanted_keys(const KeyLimits& keys, const SurveyRequest& request, Survey
     }
     return true;
   };
-  keys.walk(std::max(only, request.keys_from), add, request.only_declared);
+  keys.walk(std::max(only, request.keys_from), add, request.filter);
 }
 
 std::optional<Refusal> mistake_in_key(const std::string& limit, const bucket::LimitSpec* spec) {

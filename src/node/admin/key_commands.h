@@ -14,7 +14,7 @@
 
 namespace brigade::node {
 
-class KeyLimits;
+class TokenStore;
 
 // Where keys live, in this cluster.
 class KeyCommands {
@@ -47,7 +47,8 @@ class KeyCommands {
 };
 
 // Adds the keys of one shard that a survey asks for.
-void add_wanted_keys(const KeyLimits& keys, const SurveyRequest& request, SurveyReply& reply);
+void add_wanted_keys(const TokenStore& store, const KeySeed& seed, const SurveyRequest& request,
+                     SurveyReply& reply);
 // Why it is refused; nullopt: it is not. Null: no such limit is declared.
 std::optional<Refusal> mistake_in_key(const std::string& limit, const bucket::LimitSpec* spec);
 std::optional<Refusal> mistake_in(const ResetBucket& reset, const bucket::LimitSpec* spec);

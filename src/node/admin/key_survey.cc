@@ -24,7 +24,8 @@ void KeySurvey::start(std::set<std::string> limits, const SurveyRequest& filter,
   request_ = {.keys = true, .partial = true};
   request_.keys_per_shard = page_size(node_.config.shards);
   request_.only_overrides = filter.only_overrides;
-  request_.only_declared = filter.only_declared;
+  // A shard that becomes even between two pages would leave a key with only some of its limits.
+  request_.filter = filter.filter == KeyFilter::kUneven ? KeyFilter::kAll : filter.filter;
   if (limits_.size() == 1) {
     request_.only.limit = *limits_.begin();
   }

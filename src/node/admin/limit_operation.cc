@@ -184,7 +184,8 @@ bool LimitOperation::catch_up(Instant now) {
   std::set<std::string> keyed = plan_.keyed_limits();
   begin(keyed.empty() ? Step::kCompare : Step::kSurvey, kEntryPatience, now);
   if (!keyed.empty()) {
-    keys_.start(std::move(keyed), {.only_declared = !plan_.concerns_customers()}, now);
+    const KeyFilter filter = plan_.concerns_customers() ? KeyFilter::kAll : KeyFilter::kDeclared;
+    keys_.start(std::move(keyed), {.filter = filter}, now);
   }
   return true;
 }

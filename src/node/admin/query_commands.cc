@@ -45,7 +45,8 @@ class StatusCommand final : public KeyListingCommand {
  private:
   void ask_members(Instant now) {
     SurveyRequest survey{.ticket = ticket_};
-    survey.keys = survey.only_declared = request_.keys;
+    survey.keys = request_.keys;
+    survey.filter = KeyFilter::kDeclared;
     survey.only.limit = request_.limit;
     survey.partial = chosen_ || !request_.buckets;
     if (ranking_) {

@@ -175,7 +175,7 @@ SurveyReply SurveyResponder::answer(const SurveyRequest& request, Instant now) {
                                       query.after[shard.value()], query.most)});
       }
       if (request.keys) {
-        add_wanted_keys(replica->store().key_limits(), request, answer);
+        add_wanted_keys(replica->store(), key_seed_, request, answer);
       }
     }
   }

@@ -19,9 +19,13 @@ void keep_first_bans(std::vector<BanRecord>& bans, std::size_t most);
 class SurveyResponder {
  public:
   // All must outlive this.
-  SurveyResponder(const Replicas& replicas, LocalLimits& limits, const ChangeLog& changes,
-                  DecisionHistory& history)
-      : replicas_(replicas), limits_(limits), changes_(changes), history_(history) {}
+  SurveyResponder(const Replicas& replicas, const KeySeed& key_seed, LocalLimits& limits,
+                  const ChangeLog& changes, DecisionHistory& history)
+      : replicas_(replicas),
+        key_seed_(key_seed),
+        limits_(limits),
+        changes_(changes),
+        history_(history) {}
 
   [[nodiscard]] SurveyReply answer(const SurveyRequest& request, Instant now);
 
@@ -30,6 +34,7 @@ class SurveyResponder {
   void report_history(const SurveyRequest& request, Instant now, SurveyReply& answer);
 
   const Replicas& replicas_;
+  const KeySeed& key_seed_;
   LocalLimits& limits_;
   const ChangeLog& changes_;
   DecisionHistory& history_;

@@ -1,8 +1,10 @@
 #include "node/store/key_limits.h"
 
 #include <algorithm>
+#include <bit>
 #include <ranges>
 
+#include "base/value_text.h"
 #include "bucket/key_policy.h"
 #include "node/types/key_layers.h"
 
@@ -50,6 +52,45 @@ std::int64_t first_end(const KeyRecord& record) {
 
 }  // namespace
 
+void KeyLimits::OfLimit::count_in_sums(const KeyRecord& record, bool is_added) {
+  std::string plan = record.declared ? record.declared->plan : "";
+  std::string next;
+  for (const OverrideRule& one : converted(record.by_hand)) {
+    if (one.layer == KeyLayer::kPlan || one.layer == KeyLayer::kNext) {
+      (one.layer == KeyLayer::kPlan ? plan : next) = one.terms->plan;
+    }
+  }
+  const auto count = [&](const std::string& name, std::uint64_t term) {
+    if (!name.empty() && (sums[name] += is_added ? term : -term) == 0) {
+      sums.erase(name);
+    }
+  };
+  const std::uint64_t hash = std::hash<std::string>()(record.key);
+  count(plan, hash);
+  count(next, std::byteswap(hash));
+}
+
+bool KeyLimits::is_even(const ConfigsByName& limits) const {
+  std::map<std::string_view, std::uint64_t> sums;
+  for (const auto& [limit, keys] : by_limit_) {
+    for (const auto& [plan, sum] : keys.sums) {
+      if (sums.try_emplace(plan, sum).first->second != sum) {
+        return false;
+      }
+    }
+  }
+  for (const auto& [name, limit] : limits) {
+    for (const bucket::Plan& plan : limit.spec.plans.list()) {
+      const auto keys = by_limit_.find(name);
+      if (sums.contains(plan.name) &&
+          (keys == by_limit_.end() || !keys->second.sums.contains(plan.name))) {
+        return false;
+      }
+    }
+  }
+  return true;
+}
+
 const ConfigRecord* KeyLimits::named(std::string_view name) const {
   if (keys_.empty() || !TableId(name).is_of_key()) {
     return nullptr;
@@ -80,6 +121,10 @@ void KeyLimits::put(const KeyRecord& record, const ConfigRecord& limit) {
   One& one = keys_[key];
   one.record = record;
   keys.all.insert(key);
+  keys.count_in_sums(record, true);
+  if (base::is_odd_number(record.key)) {
+    keys.odd_numbers.insert(key);
+  }
   keys.with_terms += has_terms(record) ? 1 : 0;
   if (record.declared || has_terms(record)) {
     keys.declared.insert(key);
@@ -112,6 +157,8 @@ void KeyLimits::erase(const KeyHash& key) {
   keys.all.erase(key);
   keys.own.erase(key);
   keys.declared.erase(key);
+  keys.odd_numbers.erase(key);
+  keys.count_in_sums(record, false);
   keys.with_terms -= has_terms(record) ? 1 : 0;
   if (const std::size_t plan = found->second.plan; !found->second.own && --plans_[plan].keys == 0) {
     plans_[plan].policy.reset();

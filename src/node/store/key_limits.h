@@ -53,6 +53,9 @@ class KeyLimits {
   // Whether some key would lose its plan, or get back a missing one, if the limit had these plans.
   [[nodiscard]] bool loses_or_regains_plan(std::string_view limit,
                                            const bucket::Plans& plans) const;
+  // Whether each key has its plan, and its next one, in all limits that have that plan. It compares
+  // sums of hashes, and reads no key.
+  [[nodiscard]] bool is_even(const ConfigsByName& limits) const;
 
   // The keys of this limit, in the same order on every replica: all of them, those with a policy
   // of their own, or those that are declared or have terms of their own.
@@ -66,11 +69,10 @@ class KeyLimits {
     return keys_in(limit, &OfLimit::declared);
   }
   // Visits the records from there on, by limit and hash, until `visit(record)` returns false.
-  // `only_declared`: as in SurveyRequest.
   template <class Visit>
-  void walk(const LedgerId& from, const Visit& visit, bool only_declared = false) const {
+  void walk(const LedgerId& from, const Visit& visit, KeyFilter filter = KeyFilter::kAll) const {
     for (auto limit = by_limit_.lower_bound(from.limit); limit != by_limit_.end(); ++limit) {
-      const std::set<KeyHash>& keys = only_declared ? limit->second.declared : limit->second.all;
+      const std::set<KeyHash>& keys = limit->second.of(filter);
       auto key = limit->first == from.limit ? keys.lower_bound(from.key) : keys.begin();
       for (; key != keys.end(); ++key) {
         if (!visit(*record(*key))) {
@@ -129,9 +131,19 @@ class KeyLimits {
   struct OfLimit {
     std::set<KeyHash> all;
     std::set<KeyHash> own;
-    std::set<KeyHash> declared;                // or with terms of their own
-    std::size_t with_terms = 0;                // in force, or beneath a plan
-    std::map<std::string, std::size_t> plans;  // that its keys name, with their places in plans_
+    std::set<KeyHash> declared;  // or with terms of their own
+    std::set<KeyHash> odd_numbers;
+    std::size_t with_terms = 0;                 // in force, or beneath a plan
+    std::map<std::string, std::size_t> plans;   // that its keys name, with their places in plans_
+    std::map<std::string, std::uint64_t> sums;  // by plan, of the keys on it; never 0
+
+    [[nodiscard]] const std::set<KeyHash>& of(KeyFilter filter) const {
+      if (filter == KeyFilter::kOddNumbers) {
+        return odd_numbers;
+      }
+      return filter == KeyFilter::kDeclared ? declared : all;
+    }
+    void count_in_sums(const KeyRecord& record, bool is_added);
   };
   [[nodiscard]] std::vector<KeyHash> keys_in(std::string_view limit,
                                              std::set<KeyHash> OfLimit::* which) const;

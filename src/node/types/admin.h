@@ -200,6 +200,7 @@ struct ListOverrides {
 struct ListPlans {
   std::string limit = {};
   std::string key = {};  // only this one; it needs a limit
+  KeyFilter filter = KeyFilter::kAll;
 };
 struct PlanEntry {
   std::string limit;

@@ -438,7 +438,7 @@ struct SurveyRequest {
   LedgerId keys_from = {};
   bool only_overrides = false;  // keys without an override may be left out
   NoticesQuery notices = {};
-  bool only_declared = false;  // undeclared keys without terms of their own may be left out
+  KeyFilter filter = KeyFilter::kAll;
 };
 struct BucketReport {
   LedgerId ledger;

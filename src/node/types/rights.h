@@ -55,6 +55,14 @@ struct Rights {
 // Where terms that were set by hand lie among those of their key, lowest first (protocol 4.9).
 // kNext has no effect while it lasts. When it ends, it takes the place of kPlan.
 enum class KeyLayer : std::uint8_t { kNone, kCalendar, kNext, kPlan, kOverride, kTimed, kBlock };
+
+// The keys that a listing needs. A node may send others too.
+enum class KeyFilter : std::uint8_t {
+  kAll,
+  kDeclared,    // or with terms of their own
+  kOddNumbers,  // see base::is_odd_number()
+  kUneven,      // those of a shard in which a limit lacks a key's plan (KeyLimits::is_even())
+};
 // Whether the layer says what its key may spend now.
 constexpr bool gives_terms(KeyLayer layer) {
   return layer != KeyLayer::kCalendar && layer != KeyLayer::kNext;

@@ -283,13 +283,64 @@ TEST_CASE("a survey for declared keys passes no customer, and the plan of one is
   command.keys.push_back(KeyCommands({}, 1).set(own).command.keys.front());
   shop.log(command);
   SurveyReply reply;
-  add_wanted_keys(shop.store().key_limits(), {.keys_per_shard = 3, .only_declared = true}, reply);
+  add_wanted_keys(shop.store(), {}, {.keys_per_shard = 3, .filter = KeyFilter::kDeclared}, reply);
   CHECK(reply.keys.size() == 2);
   CHECK_FALSE(reply.has_more_keys());
   const auto one = std::get<PlanList>(shop.admin(ListPlans{.limit = "api", .key = "acme"}));
   REQUIRE(one.entries.size() == 1);
   CHECK(one.entries.front().plan == "gold");
   CHECK(std::get<PlanList>(shop.admin(ListPlans{.limit = "api", .key = "new"})).entries.empty());
+}
+
+TEST_CASE("a listing for copies has customers only while a limit lacks the plan of one") {
+  Shop shop(4);
+  RenewReply new_seed;
+  new_seed.seed = {.generation = 1, .one_owner = true};
+  shop.node().received(NodeId(7), new_seed, shop.now());
+  bucket::LimitSpec other = planned({{"gold", terms(1000)}});
+  other.name = "other";
+  shop.declare({planned({{"gold", terms(1000)}, {"silver", terms(300)}}), other});
+  const auto set = [&](const char* limit, const char* key, const char* plan, KeyLayer layer) {
+    const std::int64_t at_ms = layer == KeyLayer::kNext ? 1'774'000'000'000 : 0;
+    const OverrideRule rule{
+        .terms = bucket::KeyTerms{.plan = plan}, .expires_ms = at_ms, .layer = layer};
+    REQUIRE(shop.refusal_of(PutOverride{.override_ = {.limit = limit, .rule = rule, .key = key}}) ==
+            "");
+  };
+  const auto listed = [&] {
+    return !std::get<PlanList>(shop.admin(ListPlans{.filter = KeyFilter::kUneven})).entries.empty();
+  };
+  set("api", "bob", "silver", KeyLayer::kPlan);
+  CHECK_FALSE(listed());
+  for (const char* key : {"acme", "globex", "initech", "umbrella"}) {
+    set("api", key, "gold", KeyLayer::kPlan);
+    CHECK(listed());
+    set("other", key, "gold", KeyLayer::kPlan);
+    CHECK_FALSE(listed());
+  }
+  set("api", "bob", "gold", KeyLayer::kNext);
+  CHECK(listed());
+  set("other", "bob", "gold", KeyLayer::kNext);
+  CHECK_FALSE(listed());
+  REQUIRE(shop.clear("acme") == "");
+  CHECK(listed());
+}
+
+TEST_CASE("a listing of odd numbers passes no word and no plain number") {
+  Shop shop;
+  shop.declare({planned({{"gold", terms(1000)}})});
+  const std::set<std::string> odd{"00042", "1,042", "5%", "1E5", "1234567890123456"};
+  for (const auto& keys : {odd, std::set<std::string>{"0", "1042", "acme-7", "e"}}) {
+    for (const std::string& key : keys) {
+      REQUIRE(shop.set(key, {.plan = "gold"}) == "");
+    }
+  }
+  const AdminReply reply = shop.admin(ListPlans{.limit = "api", .filter = KeyFilter::kOddNumbers});
+  std::set<std::string> listed;
+  for (const PlanEntry& one : std::get<PlanList>(reply).entries) {
+    listed.insert(one.key);
+  }
+  CHECK(listed == odd);
 }
 
 TEST_CASE("keys with a plan take no place of those with terms of their own") {
