@@ -1,6 +1,7 @@
 // Commands that only read: status, the list of overrides, and the most refused keys.
 #include <algorithm>
 #include <map>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -148,7 +149,17 @@ class ListOverridesCommand final : public KeyListingCommand {
     return std::nullopt;
   }
 
+  std::optional<AdminReply> result(Instant now) override {
+    return list_.empty() ? KeyListingCommand::result(now) : move_to_list(now);
+  }
+
  private:
+  struct ByName {
+    bool operator()(const Override& a, const Override& b) const {
+      return std::tie(a.limit, a.node, a.key) < std::tie(b.limit, b.node, b.key);
+    }
+  };
+
   [[nodiscard]] bool needs_leader(ShardId shard) const override {
     if (request_.limit.empty()) {
       return true;
@@ -161,11 +172,32 @@ class ListOverridesCommand final : public KeyListingCommand {
     return (spec != nullptr && spec->per_key) || context_.home_of(request_.limit) == shard;
   }
 
-  void take_keys(const std::vector<KeyRecord>& keys) override { add_overrides(keys, of_keys_); }
+  void add(Override one) {
+    // Every shard has the pin of a limit with `per: key`. A key may come from two leaders.
+    if ((!request_.limit.empty() && one.limit != request_.limit) ||
+        (one.node.empty() && sorted_.contains(one))) {
+      return;
+    }
+    const bucket::LimitSpec* const limit = context_.declared(one.limit);
+    one.window = limit != nullptr ? limit->window : bucket::Window::kNone;
+    for (const OverrideRule& layer : one.layers) {
+      if (limit != nullptr && bucket::resolve(*layer.terms, *limit) == nullptr) {
+        one.missing_plans.push_back(layer.terms->plan);
+      }
+    }
+    sorted_.insert(std::move(one));
+  }
 
-  std::optional<AdminReply> listed(Instant /*now*/) override {
+  void take_keys(const std::vector<KeyRecord>& keys) override {
+    std::vector<Override> page;
+    add_overrides(keys, page);
+    for (Override& one : page) {
+      add(std::move(one));
+    }
+  }
+
+  std::optional<AdminReply> listed(Instant now) override {
     const Members& members = context_.node.members;
-    std::vector<Override> all = std::move(of_keys_);
     for (const auto& [id, survey] : survey_.replies()) {
       for (const SetOverride& o : survey.overrides) {
         std::string name = o.node ? members.name_of(o.node) : "";
@@ -173,34 +205,26 @@ class ListOverridesCommand final : public KeyListingCommand {
         if (const NodeId holder = members.named(name); o.node && holder && holder != o.node) {
           name = base::text(o.node);
         }
-        all.push_back({.limit = o.limit, .node = name, .rule = o.rule});
+        add({.limit = o.limit, .node = name, .rule = o.rule});
       }
     }
-    if (!request_.limit.empty()) {
-      std::erase_if(all, [&](const Override& one) { return one.limit != request_.limit; });
+    list_.reserve(sorted_.size());
+    return move_to_list(now);
+  }
+
+  // Each customer with a plan has an entry, and those of 100,000 are too many for one turn.
+  std::optional<AdminReply> move_to_list(Instant now) {
+    constexpr int kPerTurn = 4096;
+    for (int i = 0; i < kPerTurn && !sorted_.empty(); ++i) {
+      list_.push_back(std::move(sorted_.extract(sorted_.begin()).value()));
     }
-    std::sort(all.begin(), all.end(), [](const Override& a, const Override& b) {
-      return std::tie(a.limit, a.node, a.key) < std::tie(b.limit, b.node, b.key);
-    });
-    // Every shard has the pin of a limit with `per: key`. A key may come from two leaders.
-    const auto copies = std::ranges::unique(all, [](const Override& a, const Override& b) {
-      return a.limit == b.limit && b.node.empty() && a.key == b.key;
-    });
-    all.erase(copies.begin(), copies.end());
-    for (Override& one : all) {
-      const bucket::LimitSpec* const limit = context_.declared(one.limit);
-      one.window = limit != nullptr ? limit->window : bucket::Window::kNone;
-      for (const OverrideRule& layer : one.layers) {
-        if (limit != nullptr && bucket::resolve(*layer.terms, *limit) == nullptr) {
-          one.missing_plans.push_back(layer.terms->plan);
-        }
-      }
-    }
-    return all;
+    timer_.wake_at = now.slow + base::milliseconds(1);
+    return sorted_.empty() ? std::optional<AdminReply>(std::move(list_)) : std::nullopt;
   }
 
   ListOverrides request_;
-  std::vector<Override> of_keys_;
+  std::multiset<Override, ByName> sorted_;
+  std::vector<Override> list_;
 };
 
 class ListRefusedCommand final : public SurveyingCommand {
