@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string_view>
+#include <unordered_map>
 #include <utility>
 
 #include "bucket/limit_defaults.h"
@@ -89,6 +90,21 @@ bool LimitPlan::concerns_customers() const {
 }
 
 void LimitPlan::heard(std::vector<KeyRecord> keys) {
+  std::unordered_map<std::string_view, const bucket::Plans*> without_keys;
+  for (const bucket::LimitSpec& after : request_.limits) {
+    if (after.keys.empty() && !after.plans.empty()) {
+      without_keys.emplace(after.name, &after.plans);
+    }
+  }
+  // A limit may have 100,000 customers who keep their plans: too many to compare in one turn.
+  std::erase_if(keys, [&](const KeyRecord& record) {
+    const auto limit = without_keys.find(record.id.limit);
+    return limit != without_keys.end() && !record.declared &&
+           std::ranges::all_of(record.by_hand, [&](const OverrideRule& layer) {
+             return layer.layer == KeyLayer::kCalendar ||
+                    limit->second->find(layer.terms->plan) != nullptr;
+           });
+  });
   for (KeyRecord& record : keys) {
     KnownKey known{.hash = record.id.key, .declared = std::move(record.declared), .by_hand = {}};
     for (OverrideRule& layer : record.by_hand) {
