@@ -46,6 +46,10 @@ so does a refusal, for three seconds:
   [ann1: +ann1, bob1, room: -bob1, time 1, cy1, time 1.75, time 2: -cy1, time 4, di1, time 6.75, time 7: -di1]
 newcomers keep their three seconds while other work fills the pool:
   [job1: +job1, bob1, room: -bob1, cy1, time 2.75, time 3: -cy1]
+a visitor who gives up in a standing queue lets newcomers wait one second:
+  [ann1: +ann1, bob1, time 1.5, cy1, leave ann1: +bob1, time 2, di1, leave bob1: +cy1, time 3.5, ed1, leave di1, flo1, time 4.25, time 4.5: -flo1]
+one who gives up in a burst does not:
+  [ann1: +ann1, bob1, time 2, cy1, leave bob1, di1, time 4.75, time 5: -cy1 -di1]
 in an overload, recent requests are finished first:
   [ann1: +ann1, bob1, bob2, room: -bob2, leave ann1: +bob1, cy1, ann1b, leave bob1: +ann1b, time 2.5: -cy1, di1, room: -di1, time 3, ed1, leave ann1b: +ed1, flo1, ann1c, leave ed1: +flo1]
 so are their parallel checkouts:

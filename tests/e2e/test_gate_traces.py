@@ -151,6 +151,11 @@ class Model:
             woken.append(f"+{chosen.name}")
         return woken
 
+    def leave(self, gone: Checkout) -> None:
+        self.present.remove(gone)
+        if not gone.request.has_begun and self.pace < math.inf and self.joined_at - gone.request.since > WAIT / 3:
+            self.overload_ends = self.joined_at + WAIT
+
     def refuse(self, refused: list[Checkout]) -> list[str]:
         for one in refused:
             self.present.remove(one)
@@ -173,7 +178,7 @@ def random_trace(seed: int, most: int = 16) -> Trace:
             model.join(Checkout(f"t{number}", request), now)
             step, refused = f"join t{number} {request.name} db", model.newcomers()[-1:] if len(model.waiters()) > most else []
         elif draw < 0.8:
-            model.present.remove(gone := dice.choice([one for one in model.present if one.is_admitted or dice.random() < 0.05]))
+            model.leave(gone := dice.choice([one for one in model.present if one.is_admitted or dice.random() < 0.05]))
             step = f"leave {gone.name}"
         elif draw < 0.805:
             step, refused = "room db", model.newcomers()[-1:]

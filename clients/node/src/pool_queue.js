@@ -126,6 +126,10 @@ class PoolQueue {
     if (state === 'ended') return;
     if (state === 'waiting') this.#unlist(ticket);
     else this.#hold(ticket, -1);
+    // Visitors who give up before the allowed wait keep a standing queue short, and are never refused.
+    if (!ticket.visit.hasBegun && this.#pace < Infinity && this.#now - ticket.visit.since > this.waitMs / 3) {
+      this.#overloadEnds = this.#now + this.waitMs;
+    }
     ticket.state = 'ended';
     if (this.#loadOf(customer) > 1) this.#loads.set(customer, this.#loadOf(customer) - 1);
     else this.#loads.delete(customer);

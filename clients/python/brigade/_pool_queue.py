@@ -93,6 +93,9 @@ class PoolQueue:
             return
         if ticket.state is State.WAITING:
             self._unlist(ticket)
+            # Visitors who give up before the allowed wait keep a standing queue short, and are never refused.
+            if not ticket.visit.has_begun and self._pace < math.inf and self._now - ticket.visit.since > self.wait / 3:
+                self._overload_ends = self._now + self.wait
         else:
             self._free += 1
             self._majority -= 1 if ticket.is_recent else -1

@@ -143,6 +143,10 @@ func (q *Queue) Leave(t *Ticket) {
 		return
 	case Waiting:
 		q.unlist(t)
+		// Visitors who give up before the allowed wait keep a standing queue short, and are never refused.
+		if !t.visit.HasBegun && !math.IsInf(q.pace, 1) && q.now.Sub(t.visit.since) > q.Wait/3 {
+			q.overloadEnds = q.now.Add(q.Wait)
+		}
 	case Admitted:
 		q.free++
 		q.majority -= t.vote()

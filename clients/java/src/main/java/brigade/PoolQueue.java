@@ -123,6 +123,10 @@ final class PoolQueue {
             }
             if (state == State.WAITING) {
                 unlist();
+                // Visitors who give up before the allowed wait keep a standing queue short, and are never refused.
+                if (!visit.hasBegun && Double.isFinite(pace) && now - visit.since > wait / 3) {
+                    overloadEnds = now + wait;
+                }
             } else {
                 free++;
                 majority -= isRecent ? 1 : -1;
