@@ -210,7 +210,6 @@ std::string_view trim_blanks(std::string_view text) {
 }
 
 bool is_odd_number(std::string_view text) {
-  constexpr std::string_view kDecimalDigits = "0123456789";
   constexpr std::size_t kDigitsKept = 15;
   if (text.find_first_not_of(kDecimalDigits) == std::string_view::npos) {
     return text.size() > kDigitsKept || (text.size() > 1 && text.front() == '0');
