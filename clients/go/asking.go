@@ -147,7 +147,7 @@ func (c *Client) attemptAt(n *node, asked *command) *attempt {
 		return nil
 	}
 	tried := &attempt{parts: asked.parts, name: newName(), sent: time.Now(), namesSlot: asked.once && !asked.isCharge(), arrival: asked.arrival}
-	tried.isServed.Store(c.surelyServes(asked))
+	tried.isServed.Store(c.serves(asked))
 	if tried.arrival != nil && !n.isFallback && len(c.nodes) > 1 && c.nodes[1].isFallback {
 		n.isOwn.Store(true)
 	}

@@ -42,7 +42,7 @@ type attempt struct {
 	arrival   *Arrival    // nil: it tells none
 	answer    any         // nil: it may still come
 	calls     []*job      // one for each part, once nobody waits for the answer
-	isServed  atomic.Bool // the program goes on with the call if no node decides, and the client knows it
+	isServed  atomic.Bool // the program goes on with the call if no node decides
 }
 
 func newName() string {
@@ -69,29 +69,12 @@ type job struct {
 	limit, cost    string
 	outcome        Outcome
 	served, isHeld bool
-	isUnclaimed    bool // it was let in, but the program may drop it or ask again
 	awaitedUntil   time.Time
 	claimedUntil   time.Time // zero: it has ended
 }
 
 func (j *job) isDue(now time.Time) bool {
 	return !j.isUnderWay && !j.due.After(now)
-}
-
-func (j *job) claim() {
-	j.isUnclaimed = false
-	j.attempt.isServed.Store(true)
-}
-
-// giveBack returns the command that frees what an unclaimed call holds. If it is claimed after all, it is one that no node has got.
-func (j *job) giveBack() []string {
-	part, reservation := j.attempt.parts[j.index], j.reservation()
-	if !j.isUnclaimed || reservation == "" || part.id != "" {
-		return nil
-	}
-	j.attempt = &attempt{parts: []taking{part}, name: newName(), sent: j.since, answer: failure("UNAVAILABLE")}
-	j.index = 0
-	return []string{"BRIGADE.SETTLE", reservation, "0", "OUTCOME", string(Ignore)}
 }
 
 func (j *job) reservation() string {
@@ -110,7 +93,7 @@ func (j *job) dueAfter(now time.Time) time.Time {
 	words := j.words(now)
 	part := j.attempt.parts[j.index]
 	needsEnd := part.reserve || part.refundable || words != nil && words[0] != reporting // a fixed cost does not
-	if j.isUnclaimed || j.isHeld && needsEnd {
+	if j.isHeld && needsEnd {
 		return j.since.Add(held)
 	} else if j.attempt.answer == nil {
 		return j.awaitedUntil
@@ -122,7 +105,7 @@ func (j *job) dueAfter(now time.Time) time.Time {
 
 // words returns nil if there is nothing to tell.
 func (j *job) words(now time.Time) []string {
-	if j.attempt == nil || j.isUnclaimed {
+	if j.attempt == nil {
 		return j.command
 	}
 	part, used := j.attempt.parts[j.index], j.cost
@@ -172,16 +155,15 @@ func (b *backlog) settle(words []string, now time.Time) {
 	b.add(&job{name: newName(), since: now, size: jobBytes, command: words}, now)
 }
 
-// giveUp returns the names of the calls, for hold and end. Unless the attempt isServed, only these two make them count.
+// giveUp returns the names of the calls, for hold and end.
 func (b *backlog) giveUp(a *attempt, now time.Time, served bool) (names []string) {
 	for i, part := range a.parts {
 		call := newCall(a, i, now)
 		if served {
 			call.served, call.isHeld, call.cost, call.claimedUntil = true, part.reserve, part.cost, now.Add(claimed)
-			call.isUnclaimed = !a.isServed.Load()
 		}
 		a.calls, names = append(a.calls, call), append(names, call.name)
-		b.addCall(call, now)
+		b.add(call, call.dueAfter(now))
 	}
 	return names
 }
@@ -223,7 +205,7 @@ func (b *backlog) hear(a *attempt, answer any, now time.Time) {
 	for _, call := range a.calls {
 		// A second report would add to a plain quota's error.
 		if words := call.words(now); call.copies == 0 || words != nil && words[0] != reporting {
-			b.addCall(call, now)
+			b.add(call, call.dueAfter(now))
 		}
 	}
 }
@@ -239,7 +221,6 @@ func (b *backlog) replace(a *attempt, now time.Time) {
 // hold notes that the call runs until end.
 func (b *backlog) hold(name string, now time.Time) {
 	if call := b.find(name); call != nil && call.copies == 0 {
-		call.claim()
 		call.isHeld = true
 		call.due = call.dueAfter(now)
 	}
@@ -248,7 +229,6 @@ func (b *backlog) hold(name string, now time.Time) {
 // end keeps the estimate if cost is empty.
 func (b *backlog) end(name, cost string, outcome Outcome, now time.Time) {
 	if call := b.find(name); call != nil && (call.isHeld || !call.claimedUntil.IsZero() && call.copies == 0) {
-		call.claim()
 		call.claimedUntil = time.Time{}
 		if call.isHeld, call.outcome = false, outcome; cost != "" {
 			call.cost = cost
@@ -259,11 +239,7 @@ func (b *backlog) end(name, cost string, outcome Outcome, now time.Time) {
 
 func (b *backlog) endAll(now time.Time) {
 	for name := range b.byName {
-		if j := b.find(name); j.isUnclaimed {
-			b.remove(j)
-		} else {
-			b.end(name, "", Ignore, now)
-		}
+		b.end(name, "", Ignore, now)
 	}
 }
 
@@ -374,24 +350,16 @@ func (b *backlog) words(j *job, now time.Time) []string {
 	return words
 }
 
-func (b *backlog) addCall(call *job, now time.Time) {
-	if words := call.giveBack(); words != nil {
-		b.settle(words, now)
-	}
-	b.add(call, call.dueAfter(now))
-}
-
 func (b *backlog) add(j *job, due time.Time) {
 	b.remove(j)
 	b.byName[j.name], j.due, j.isUnderWay = b.order.PushBack(j), due, false
 	if b.bytes += j.size; b.bytes > bytesMax {
-		b.makeRoom(due, j.since.Add(-claimed))
+		b.makeRoom(due)
 	}
 }
 
-// makeRoom drops a tenth: first calls that are unclaimed since before stale, then those of limits without a quota, last of strict
-// ones and settlements, else of the limit that has most.
-func (b *backlog) makeRoom(now, stale time.Time) {
+// makeRoom drops a tenth: first calls of limits without a quota, last of strict ones and settlements, else of the limit that has most.
+func (b *backlog) makeRoom(now time.Time) {
 	var jobs []*job
 	ranks := map[string]int{}
 	for at := b.order.Front(); at != nil; at = at.Next() {
@@ -407,13 +375,7 @@ func (b *backlog) makeRoom(now, stale time.Time) {
 	for limit := range b.noQuota {
 		ranks[limit] = 2 * bytesMax
 	}
-	rank := func(j *job) int {
-		if j.isUnclaimed && j.since.Before(stale) {
-			return 3 * bytesMax
-		}
-		return ranks[j.limit]
-	}
-	sort.SliceStable(jobs, func(i, j int) bool { return rank(jobs[i]) > rank(jobs[j]) })
+	sort.SliceStable(jobs, func(i, j int) bool { return ranks[jobs[i].limit] > ranks[jobs[j].limit] })
 	for ; b.bytes > bytesMax/10*9; jobs = jobs[1:] {
 		b.drop(jobs[0], "the backlog is full", now)
 	}

@@ -70,13 +70,12 @@ type Counts struct {
 	Unsettled int64 `json:"unsettled"` // settlements, and reports of undecided calls, that no node took
 }
 
-// Undecided says what to answer when no node decides. The zero value admits, but bills a call only once it is seen to be served:
-// by Call, Begin or a settlement.
+// Undecided says what to answer when no node decides. The zero value admits. An admitted call is reported, so that a quota bills it.
 type Undecided int
 
 const (
 	Refuse Undecided = iota + 1
-	Admit            // and the program serves every such call
+	Admit            // as the zero value, but also in place of an adapter's error
 )
 
 // Options of a client; the zero value is fine.

@@ -19,7 +19,7 @@ const (
 	trusted   = time.Second      // after its last answer, a connection gets a request without a PING first
 	opening   = 5 * time.Second  // a connection goes on opening for so long, for later calls
 	listening = 10 * time.Minute // a connection is kept for a late answer as long as a reservation can be settled
-	// For so long, a program can show that it serves an undecided call, before its request is withdrawn.
+	// After so long, the request of an undecided call is withdrawn if a local rate has refused it.
 	claiming = 50 * time.Millisecond
 )
 
@@ -39,7 +39,7 @@ type silence struct {
 type lateAnswer struct {
 	holds    bool         // it may call for a settlement
 	serves   bool         // its call is let in if no answer comes
-	isServed *atomic.Bool // the program goes on with it
+	isServed *atomic.Bool // no local rate has refused it
 	hear     func(any)    // gets it, or a silence if it is lost; called with the connection's mutex
 }
 

@@ -47,10 +47,6 @@ func (c *Client) hasLocalRate(asked *command) bool {
 	return c.local.covered(asked.parts) > 0 && c.serves(asked) && !asked.isCharge()
 }
 
-func (c *Client) surelyServes(asked *command) bool {
-	return c.choiceFor(asked) == Admit || asked.isCharge() || asked.isRejected
-}
-
 // throttleAsStore fails as Redis would if no node decides, unless the program has said what to answer.
 func (c *Client) throttleAsStore(ctx context.Context, asked *command) (Decision, error) {
 	asked.timeout = c.storeTimeout
@@ -99,7 +95,7 @@ func (c *Client) answerAlone(asked *command, begun time.Time) Decisions {
 // are returned.
 func (c *Client) giveUp(asked *command, begun time.Time, served bool) (calls []string) {
 	if served && asked.attempts == nil {
-		asked.attempts = []*attempt{c.unsentAttempt(asked.parts, begun, c.surelyServes(asked))}
+		asked.attempts = []*attempt{unsentAttempt(asked.parts, begun)}
 	}
 	for i, a := range asked.attempts {
 		if !served {
@@ -114,8 +110,6 @@ func (c *Client) giveUp(asked *command, begun time.Time, served bool) (calls []s
 }
 
 // unsentAttempt stands for an acquire that no node has got.
-func (c *Client) unsentAttempt(parts []taking, begun time.Time, isServed bool) *attempt {
-	a := &attempt{parts: parts, name: newName(), sent: begun, answer: failure("UNAVAILABLE")}
-	a.isServed.Store(isServed)
-	return a
+func unsentAttempt(parts []taking, begun time.Time) *attempt {
+	return &attempt{parts: parts, name: newName(), sent: begun, answer: failure("UNAVAILABLE")}
 }
