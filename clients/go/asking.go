@@ -21,6 +21,7 @@ type command struct {
 	answered      *attempt      // that a node has decided
 	waiter        *waiter       // of a call that waits
 	isRejected    bool          // a middleware has logged its error, and serves it if it is admitted
+	mayBeRepeat   bool          // an earlier copy may have had its effect
 	isReport      bool          // a node that takes it may still be too slow to decide
 	wasClosed     bool          // Close has ended its wait
 	lacksRoom     bool          // it waits, and its last round met a shortage
@@ -57,6 +58,7 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 		}
 		wrong, _ := told.(failure)
 		mayBeCharged := silent.sent || wrong.code() == "UNCERTAIN"
+		asked.mayBeRepeat = asked.mayBeRepeat || mayBeCharged || wrong.code() == "TRYAGAIN"
 		if tried != nil && mayBeCharged {
 			if asked.attempts = append(asked.attempts, tried); !silent.sent {
 				tried.answer = told

@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"sort"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -151,8 +150,12 @@ func newBacklog(known *limits) *backlog {
 	return &backlog{limits: known, byName: map[string]*list.Element{}, noQuota: map[string]time.Time{}}
 }
 
-func (b *backlog) settle(words []string, now time.Time) {
-	b.add(&job{name: newName(), since: now, size: jobBytes, command: words}, now)
+func (b *backlog) settle(words []string, mayBeRepeat bool, now time.Time) {
+	j := &job{name: newName(), since: now, size: jobBytes, command: words}
+	if mayBeRepeat {
+		j.copies++
+	}
+	b.add(j, now)
 }
 
 // giveUp returns the names of the calls, for hold and end.
@@ -321,7 +324,7 @@ func (b *backlog) answered(j *job, answer any, now time.Time, n *node, hasOthers
 	case !j.isUnderWay || b.find(j.name) == nil: // its late answer has come meanwhile, or it was dropped
 	case !isFinal:
 		b.add(j, now.Add(pause))
-	case code == "" || code == "CONFLICT" || strings.Contains(string(wrong), "no such reservation"):
+	case code == "" || wrong.findsNothing() && (j.copies > 1 || j.attempt != nil && !j.served): // a node frees what is withdrawn
 		b.remove(j)
 	default:
 		b.drop(j, string(wrong), now)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log"
 	"slices"
 	"strings"
 	"sync"
@@ -107,16 +106,12 @@ func (c *Client) Call(ctx context.Context, limit string, request Request, work f
 	return err
 }
 
-// SettleOutcome is SettleFloat for a decision that holds a slot, with the outcome of its request.
-func (c *Client) SettleOutcome(ctx context.Context, decision Decision, cost float64, outcome Outcome) (Settlement, error) {
-	return c.settle(ctx, decision, costWord(cost), outcome)
-}
-
 // Running is an admitted request whose limit wants to know how it ends.
 type Running struct {
 	client   *Client
 	limit    string
 	decision Decision
+	cost     string
 	begun    time.Time
 	reported sync.Once
 
@@ -125,12 +120,14 @@ type Running struct {
 
 // Begin notes the start of an admitted request. It returns nil if the limit need not know the end; End accepts that.
 func (c *Client) Begin(limit string, decision Decision) *Running {
-	if decision.call != "" {
-		c.courier.change(func(b *backlog, now time.Time) { b.hold(decision.call, now) })
-	} else if decision.Reservation == "" && !decision.WantsReport {
+	if decision.admission == nil && decision.Reservation == "" && !decision.WantsReport {
 		return nil
 	}
-	return &Running{client: c, limit: limit, decision: decision, begun: time.Now()}
+	a := decision.admitted()
+	if decision.admission = a; a.call != "" {
+		c.courier.change(func(b *backlog, now time.Time) { b.hold(a.call, now) })
+	}
+	return &Running{client: c, limit: limit, decision: decision, cost: a.cost, begun: time.Now()}
 }
 
 // Backdate says that the request was admitted so long before Begin. Call it before End.
@@ -143,7 +140,7 @@ func (r *Running) Backdate(span time.Duration) {
 // Used tells the real cost of a request that holds a slot or a reservation. Call it before End.
 func (r *Running) Used(cost float64) {
 	if r != nil {
-		r.decision.reserved = costWord(cost)
+		r.cost = costWord(cost)
 	}
 }
 
@@ -164,7 +161,7 @@ func (r *Running) report(outcome Outcome) {
 // has been settled.
 func (r *Running) End(outcome Outcome) <-chan struct{} {
 	r.FirstByte(outcome)
-	if r != nil && (r.decision.Reservation != "" || r.decision.call != "") {
+	if r != nil && (r.decision.Reservation != "" || r.decision.admission.call != "") {
 		wait := func() {}
 		if r.endRenewals != nil {
 			wait = r.endRenewals()
@@ -184,9 +181,8 @@ func (r *Running) End(outcome Outcome) <-chan struct{} {
 
 // release does not use the request's context, which may be what has ended the request.
 func (r *Running) release(outcome Outcome) {
-	if _, err := r.client.settle(context.Background(), r.decision, r.decision.reserved, outcome); err != nil {
-		log.Printf("brigade: a slot was not settled: %v", err)
-		r.client.unsettled.Add(1)
+	if _, err := r.client.settle(context.Background(), r.decision, r.cost, outcome); err != nil {
+		r.client.courier.lose(err.Error())
 	}
 }
 

@@ -51,23 +51,15 @@ type Decision struct {
 
 	Repeated bool `json:"repeated,omitempty"` // the limit had counted its ID before
 
-	reserved string // the cost of the reservation
-	call     string // names an undecided or refundable call in the backlog
-	route    string // under which a ceiling wants to hear of the first byte; empty: it does not
-}
-
-// Settlement is the answer to Settle.
-type Settlement struct {
-	Settled   bool `json:"settled"` // false: nothing was reserved, it was settled before, or it is left to the backlog
-	Refunded  int  `json:"refunded"`
-	Overdraft int  `json:"overdraft"`
+	admission *admission // nil: there is nothing to settle
+	route     string     // under which a ceiling wants to hear of the first byte; empty: it does not
 }
 
 // Counts are a client's own since it was made.
 type Counts struct {
 	Undecided int64 `json:"undecided"` // decisions that no node took
 	Failovers int64 `json:"failovers"` // requests that one node did not answer, or could not decide
-	Unsettled int64 `json:"unsettled"` // settlements, and reports of undecided calls, that no node took
+	Unsettled int64 `json:"unsettled"` // settlements, and reports of undecided calls, that did not take effect
 }
 
 // Undecided says what to answer when no node decides. The zero value admits. An admitted call is reported, so that a quota bills it.
@@ -230,50 +222,6 @@ func (c *Client) Throttle(ctx context.Context, key string, maxBurst, count, peri
 	return c.decide(ctx, asked, throttled, false)
 }
 
-// Settle gives back what cost left of a reservation. Does nothing when the decision reserved nothing. The cost of an undecided
-// call is reported in the background, and a settlement that no node takes is repeated there.
-func (c *Client) Settle(ctx context.Context, decision Decision, cost int) (Settlement, error) {
-	return c.settle(ctx, decision, strconv.Itoa(cost), "")
-}
-
-// SettleFloat is Settle for a cost with a fraction, which is rounded up to a millionth.
-func (c *Client) SettleFloat(ctx context.Context, decision Decision, cost float64) (Settlement, error) {
-	return c.settle(ctx, decision, costWord(cost), "")
-}
-
-// settle may get an empty cost or outcome, but not both.
-func (c *Client) settle(ctx context.Context, decision Decision, cost string, outcome Outcome) (Settlement, error) {
-	if decision.call != "" {
-		if outcome == "" {
-			outcome = OK
-		}
-		c.courier.change(func(b *backlog, now time.Time) { b.end(decision.call, cost, outcome, now) })
-	}
-	if decision.Reservation == "" {
-		return Settlement{}, nil
-	}
-	nodes := append([]*node(nil), c.nodes...)
-	sort.SliceStable(nodes, func(i, j int) bool { return nodes[i].address == decision.Node && nodes[j].address != decision.Node })
-	words := []string{"BRIGADE.SETTLE", decision.Reservation}
-	if cost != "" { // only a slot can be settled without
-		words = append(words, cost)
-	}
-	if outcome != "" {
-		words = append(words, "OUTCOME", string(outcome))
-	}
-	_, answer, err := c.ask(ctx, awake(nodes, c.Timeout()), &command{words: words, timeout: settling})
-	switch wrong, isWrong := err.(*RequestError); {
-	case isWrong && (wrong.Code == "CONFLICT" || strings.Contains(wrong.Message, "no such reservation")):
-		return Settlement{}, nil
-	case isWrong:
-		return Settlement{}, err
-	case answer == nil: // also if the context has ended
-		c.courier.change(func(b *backlog, now time.Time) { b.settle(words, now) })
-		return Settlement{}, err
-	}
-	return Settlement{true, answer[0].(int), answer[1].(int)}, nil
-}
-
 // NoDecision is the answer when no node decides.
 func (c *Client) NoDecision() Decision {
 	c.undecided.Add(1)
@@ -321,21 +269,18 @@ func (c *Client) decide(ctx context.Context, asked *command, read func([]any) De
 	if answer == nil {
 		return own.Results[0], nil
 	}
-	cost := ""
-	if asked.parts != nil {
-		cost = asked.parts[0].cost
-	}
-	decision := read(answer).from(node, cost)
+	decision := read(answer).from(node, asked, 0)
 	c.limits.note(asked.limit, decision, showsSlot)
 	return decision, nil
 }
 
-func (d Decision) from(n *node, cost string) Decision {
+// from completes the decision of one part of a command.
+func (d Decision) from(n *node, asked *command, index int) Decision {
 	if d.Decided = true; n != nil { // otherwise the client had no socket for a call that waits
 		d.Node = n.address
 	}
-	if d.Reservation != "" {
-		d.reserved = cost
+	if d.Reservation != "" && asked.parts != nil {
+		d.admission = &admission{taking: asked.parts[index]}
 	}
 	return d
 }

@@ -67,6 +67,11 @@ func (c *courier) count(closing bool) {
 	}
 }
 
+// lose counts and logs a settlement that has not taken effect.
+func (c *courier) lose(why string) {
+	c.change(func(b *backlog, _ time.Time) { b.dropped = append(b.dropped, why) })
+}
+
 // drain counts calls that still run at their estimate.
 func (c *courier) drain() {
 	if c.change((*backlog).endAll) {

@@ -31,7 +31,9 @@ func (c *Client) keepCall(a *attempt, answer []any, index int, decision *Decisio
 	if a.parts[index].refundable && decision.Source == "strict" && c.limits.of(a.parts[index].limit).isSlow != no {
 		c.courier.change(func(b *backlog, now time.Time) {
 			a.answer = answer
-			decision.call = b.keep(a, index, now)
+			if call := b.keep(a, index, now); call != "" {
+				decision.admission = &admission{taking: a.parts[index], call: call}
+			}
 		})
 	}
 }

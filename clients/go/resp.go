@@ -32,6 +32,11 @@ func (f failure) mayBeOutdated() bool {
 	return f != "" && byUsersOrLimits.MatchString(string(f))
 }
 
+// findsNothing: it answers a settlement whose reservation has ended, or is unknown.
+func (f failure) findsNothing() bool {
+	return f.code() == "CONFLICT" || strings.Contains(string(f), "no such reservation")
+}
+
 func (f failure) code() string {
 	if f == full { // another node may have room
 		return "UNAVAILABLE"

@@ -108,7 +108,7 @@ func (c *Client) acquireAll(ctx context.Context, parts []Part, waitMs int, arriv
 	decisions.RefusedBy, _ = answer[2].(string)
 	decisions.Reason, _ = answer[3].(string)
 	for i, each := range answer[4].([]any) {
-		one := acquired(each.([]any)).from(node, costWord(parts[i].cost()))
+		one := acquired(each.([]any)).from(node, asked, i)
 		one.route = routeToReport(each.([]any), arrival)
 		if decisions.Admitted {
 			c.limits.note(parts[i].Limit, one, !parts[i].Reserve)

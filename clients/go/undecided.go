@@ -86,7 +86,7 @@ func (c *Client) answerAlone(asked *command, begun time.Time) Decisions {
 		c.warning.say(false, "no node decided, so calls are %s: %s", fate, troubles(c.nodes))
 	}
 	for i, call := range c.giveUp(asked, begun, all.Admitted && asked.parts != nil || asked.isCharge()) {
-		all.Results[i].call = call
+		all.Results[i].admission = &admission{taking: asked.parts[i], call: call}
 	}
 	return all
 }
