@@ -23,7 +23,6 @@ const JOB_BYTES = 512; // besides a key and an id
 // An acquire as it is sent to one node. Its random name is its CALL, and its SLOT if `namesSlot`.
 class Attempt {
   name = randomUUID();
-  isClaimed = false; // the program has shown that it serves the call
   /** @type {any} undefined: it may still come */
   answer;
   /** @type {Call[]} one for each part, once nobody waits for the answer */
@@ -62,7 +61,6 @@ class Job {
   size = JOB_BYTES;
   isGuess = false; // there may be nothing to settle
   isHeld = false; // a call that still runs
-  isUnclaimed = false; // a call that was let in, but that the program may drop or ask for again
   due = 0; // infinite while it is under way
   copies = 0; // that may have arrived
   waits = 0; // responses that it has held up
@@ -108,20 +106,6 @@ class Call extends Job {
     this.cost = served ? part.cost : 0;
   }
 
-  claim() {
-    this.isUnclaimed = false;
-    this.attempt.isClaimed = true;
-  }
-
-  // The command that frees what an unclaimed call holds. If it is claimed after all, it is one that no node has got.
-  giveBack() {
-    const [part, reservation] = [this.attempt.parts[this.index], this.reservation()];
-    if (!this.isUnclaimed || !reservation || part.id.length > 0) return undefined;
-    this.attempt = Attempt.unsent([part], this.since);
-    this.index = 0;
-    return ['BRIGADE.SETTLE', reservation, 0, 'OUTCOME', 'ignore'];
-  }
-
   reservation() {
     const {answer, parts} = this.attempt;
     const isTaken = Array.isArray(answer) && (answer[0] === 1 || parts[this.index].charge);
@@ -132,13 +116,12 @@ class Call extends Job {
   dueAfter(now) {
     const {reserve, refundable} = this.attempt.parts[this.index];
     const needsEnd = reserve || refundable || this.words(now)[0] === 'BRIGADE.SETTLE'; // a fixed cost does not
-    if (this.isUnclaimed || (this.isHeld && needsEnd)) return this.since + HELD_MS;
+    if (this.isHeld && needsEnd) return this.since + HELD_MS;
     return this.attempt.answer === undefined ? this.awaitedUntil : Math.max(now, this.claimedUntil);
   }
 
   /** @param {number} now */
   words(now) {
-    if (this.isUnclaimed) return [];
     const {answer, name, parts} = this.attempt;
     const {limit, key, cost, id, reserve, charge} = parts[this.index];
     const stands = this.served && (reserve || this.cost !== 0); // a fixed cost can only be taken back in full
@@ -189,11 +172,10 @@ class Backlog {
    * @param {Attempt} attempt
    * @param {number} now
    * @param {boolean} served
-   * @param {boolean} known otherwise only hold() and end() make the calls count
    */
-  giveUp(attempt, now, served, known = true) {
-    attempt.calls = attempt.parts.map((_, index) => Object.assign(new Call(attempt, index, now, served), {isUnclaimed: served && !known}));
-    for (const call of attempt.calls) this.#addCall(call, now);
+  giveUp(attempt, now, served) {
+    attempt.calls = attempt.parts.map((_, index) => new Call(attempt, index, now, served));
+    for (const call of attempt.calls) this.#add(call, call.dueAfter(now));
     return attempt.calls.map(({name}) => name);
   }
 
@@ -232,7 +214,7 @@ class Backlog {
     }
     for (const call of attempt.calls) {
       // A second report would add to a plain quota's error.
-      if (call.copies === 0 || call.words(now)[0] === 'BRIGADE.SETTLE') this.#addCall(call, now);
+      if (call.copies === 0 || call.words(now)[0] === 'BRIGADE.SETTLE') this.#add(call, call.dueAfter(now));
     }
   }
 
@@ -254,7 +236,6 @@ class Backlog {
   hold(name, now) {
     const call = this.#jobs.get(name);
     if (!(call instanceof Call) || call.copies > 0) return;
-    call.claim();
     call.isHeld = true;
     call.due = call.dueAfter(now);
   }
@@ -268,17 +249,13 @@ class Backlog {
   end(name, cost, outcome, now) {
     const call = this.#jobs.get(name);
     if (!(call instanceof Call) || !(call.isHeld || (call.claimedUntil > 0 && call.copies === 0))) return;
-    call.claim();
     Object.assign(call, {isHeld: false, claimedUntil: 0, outcome, cost: cost ?? call.cost});
     call.due = call.dueAfter(now);
   }
 
   /** @param {number} now */
   endAll(now) {
-    for (const job of this.#jobs.values()) {
-      if (job.isUnclaimed) this.#remove(job);
-      else this.end(job.name, undefined, 'ignore', now);
-    }
+    for (const {name} of this.#jobs.values()) this.end(name, undefined, 'ignore', now);
   }
 
   // Those that a response should wait for: their calls have ended, and few responses have waited for them.
@@ -370,16 +347,6 @@ class Backlog {
   }
 
   /**
-   * @param {Call} call
-   * @param {number} now
-   */
-  #addCall(call, now) {
-    const words = call.giveBack();
-    if (words) this.settle(words, now);
-    this.#add(call, call.dueAfter(now));
-  }
-
-  /**
    * @param {Job} job
    * @param {number} due
    */
@@ -388,21 +355,18 @@ class Backlog {
     this.#jobs.set(job.name, job);
     job.due = due;
     this.#bytes += job.size;
-    if (this.#bytes > BYTES_MAX) this.#makeRoom(due, job.since - CLAIMED_MS);
+    if (this.#bytes > BYTES_MAX) this.#makeRoom(due);
   }
 
   /**
-   * Drops a tenth: first calls that are unclaimed since before `stale`, then those of limits without a quota, last of strict ones and
-   * settlements, else of the limit that has most.
+   * Drops a tenth: first the calls of limits without a quota, last those of strict ones and settlements, else of the limit that has most.
    * @param {number} now
-   * @param {number} stale
    */
-  #makeRoom(now, stale) {
+  #makeRoom(now) {
     const sizes = new Map();
     for (const {limit, size} of this.#jobs.values()) sizes.set(limit, (sizes.get(limit) ?? 0) + size);
     for (const [limit, size] of sizes) if (limit === '' || this.#limits.isStrict(limit)) sizes.set(limit, size - 2 * BYTES_MAX);
-    const rank = (/** @type {Job} */ {limit, isUnclaimed, since}) =>
-      (isUnclaimed && since < stale ? 3 * BYTES_MAX : this.#noQuota.has(limit) ? 2 * BYTES_MAX : sizes.get(limit));
+    const rank = (/** @type {Job} */ {limit}) => (this.#noQuota.has(limit) ? 2 * BYTES_MAX : sizes.get(limit));
     for (const job of [...this.#jobs.values()].sort((a, b) => rank(b) - rank(a))) {
       if (this.#bytes <= 0.9 * BYTES_MAX) return;
       this.#drop(job, 'the backlog is full', now);

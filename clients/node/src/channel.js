@@ -2,7 +2,7 @@
 // Carries a client's waiting calls to one node (protocol 16.4). They share one connection, a wire, and their tags let the answers
 // come in any order.
 const {setImmediate, setTimeout} = require('node:timers');
-const {CLAIMING_MS, KEEPALIVE_MS, LEFT, OPENING_MS, REMOTE, TRUSTED_MS, openSocket} = require('./connection');
+const {CHOOSING_MS, KEEPALIVE_MS, LEFT, OPENING_MS, REMOTE, TRUSTED_MS, openSocket} = require('./connection');
 const {Fifo} = require('./fifo');
 const {Failure, SHORTAGE, Silence, decode, encode} = require('./resp');
 const {isShortage} = require('./shortage');
@@ -19,7 +19,7 @@ const GREETING = encode(['CLIENT', 'TAGS']); // a node answers with a number
  * @typedef {InstanceType<typeof import('./connection').Node>} Node
  * @typedef {InstanceType<typeof Silence | typeof Failure>} Trouble
  * @typedef {import('./stops').Stop} Stop
- * @typedef {{hear: (answer: unknown) => void, serves: () => boolean, isServed: () => boolean}} Late as for Connection.ask()
+ * @typedef {{hear: (answer: unknown) => void, serves: () => boolean}} Late as for Connection.ask()
  * @typedef {object} Errand one command
  * @property {() => unknown[]} words
  * @property {Stop} stop is woken at its answer
@@ -209,7 +209,7 @@ class Channel {
     errand.late = late;
     if (errand.answer instanceof Silence) late.hear(errand.answer);
     if (errand.answer !== undefined) return errand.answer;
-    if (late.serves()) setTimeout(() => late.isServed() || wire.cancel(errand), CLAIMING_MS).unref();
+    if (late.serves()) setTimeout(() => late.serves() || wire.cancel(errand), CHOOSING_MS).unref();
     else wire.cancel(errand);
     return new Silence(true, false);
   }

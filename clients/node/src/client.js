@@ -59,7 +59,7 @@ class Client {
 
   // `nodes`: the addresses that the nodes have for --redis (HOST:PORT, redis:// or rediss://), as an array or with commas; the order is each client's own,
   // so that they spread. `timeoutMs`: for a decision, however many nodes are asked for it. `undecided`: 'admit' or
-  // 'refuse' when no node decides; without it, the client admits too, but bills a call only once it is seen to be served.
+  // 'refuse' when no node decides; the default is 'admit'.
   // `token`: sent as AUTH. `tls`: what tls.connect() needs, such as {ca}.
   // `routeKeys`: whether a key is sent to the one of `nodes` that owns it. `reasons`: whether acquire() and peek() ask why a
   // request was refused. `overloadStatuses`: the HTTP statuses that tell an adaptive limit of overload.
@@ -432,8 +432,7 @@ class Client {
     if (attempt) words.push('CALL', attempt.name);
     if (attempt?.arrival) words.push(...attempt.arrival.words);
     if (attempt && this.#localRates.needsTerms(request.parts)) words.push('TERMS');
-    const late = attempt && {holds, serves: () => this.#undecided.serves(request), hear: (answer) => this.#hear(node, attempt, answer),
-      isServed: () => this.#undecided.surelyServes(request) || attempt.isClaimed};
+    const late = attempt && {holds, serves: () => this.#undecided.serves(request), hear: (answer) => this.#hear(node, attempt, answer)};
     const choose = () => node.connection(this.connecting, patience, batch);
     let begun = performance.now();
     if (waits) {

@@ -14,7 +14,7 @@ const KEEPALIVE_MS = 30_000; // after which TCP probes an idle connection, so th
 const OPENING_MS = 5000; // for which a connection goes on opening, for later calls
 const LISTENING_MS = 600_000; // for which a connection is kept for a late answer: as long as a reservation can be settled
 const SETTLING_MS = 2000; // for which such an answer may delay the end of the program
-const CLAIMING_MS = 50; // in which a program can show that it serves an undecided call, before its request is withdrawn
+const CHOOSING_MS = 50; // in which a local rate may still refuse an unanswered call, whose request is then withdrawn
 const SHARING_MS = 5000; // after a shortage, in which requests share the open connections
 const GRACE_MS = 1000; // for which a server's own node may decide nothing before it counts as failed
 const LEFT_ALONE_MS = 2000; // for which a node that failed is asked last
@@ -119,8 +119,8 @@ class Connection {
   }
 
   // The answer, or a Silence. All requests of one turn of the event loop are written together. An acquire has `late`:
-  // {hear, holds, serves, isServed}. hear() gets the answer if nobody waits for it any more, or a Silence if it is lost. `holds`: that
-  // answer may call for a settlement. serves(): the call is let in if no answer comes. isServed(): the program goes on with it.
+  // {hear, holds, serves}. hear() gets the answer if nobody waits for it any more, or a Silence if it is lost. `holds`: that
+  // answer may call for a settlement. serves(): the call is let in if no answer comes.
   // `bytes` may be a function, which is called when they are written. `stop` can end the wait for the answer.
   ask(bytes, ms, late, stop) {
     return new Promise((resolve) => {
@@ -214,8 +214,8 @@ class Connection {
     this.leaves = true;
     this.#flush();
     if (!holds) {
-      const withdraw = () => this.closed || acquires.some(({late}) => late.isServed()) || this.socket.end();
-      if (acquires.some(({late}) => late.serves())) setTimeout(withdraw, CLAIMING_MS).unref();
+      const withdraw = () => this.closed || acquires.some(({late}) => late.serves()) || this.socket.end();
+      if (acquires.some(({late}) => late.serves())) setTimeout(withdraw, CHOOSING_MS).unref();
       else withdraw();
     }
     this.#timer = setTimeout(() => {
@@ -332,4 +332,4 @@ class Node {
   }
 }
 
-module.exports = {CLAIMING_MS, Connection, KEEPALIVE_MS, LEFT, LEFT_ALONE_MS, Node, OPENING_MS, REMOTE, SETTLING_MS, TRUSTED_MS, openSocket};
+module.exports = {CHOOSING_MS, Connection, KEEPALIVE_MS, LEFT, LEFT_ALONE_MS, Node, OPENING_MS, REMOTE, SETTLING_MS, TRUSTED_MS, openSocket};

@@ -8,7 +8,7 @@ const {RareWarning} = require('./warnings');
  * @typedef {import('./client').Decision} Decision
  * @typedef {'admit' | 'refuse' | undefined} Choice
  * @typedef {{parts?: Part[], undecided?: Choice, signal?: AbortSignal, stop?: import('./stops').Stop, isOverRate?: boolean,
- *   isRejected?: boolean, local?: any}} Request `isRejected`: a middleware has logged its error, and serves it if it is admitted
+ *   isRejected?: boolean, local?: any}} Request `isRejected`: a middleware has logged its error
  */
 
 // An option of a request: an adapter sends it, as the store of a limiter library.
@@ -51,7 +51,7 @@ class Undecided {
     const {parts, signal, stop} = request;
     const {marks, refusal} = request.local ?? this.rates.take(parts && this.hasRate(request) ? parts : [], performance.now());
     request.isOverRate = refusal !== undefined;
-    const calls = parts && this.serves(request) ? this.#serve(parts, this.surelyServes(request), begun, attempts.pop()) : [];
+    const calls = parts && this.serves(request) ? this.#serve(parts, begun, attempts.pop()) : [];
     if (signal?.aborted) throw signal.reason;
     const usual = this.#client.undecided();
     const isLocal = marks.some(Boolean);
@@ -68,7 +68,7 @@ class Undecided {
   }
 
   /**
-   * Whether the program has said what to answer.
+   * Whether the program has said what to answer. Otherwise an adapter reports a store error.
    * @param {Request} request
    */
   isChosen(request) {
@@ -76,7 +76,7 @@ class Undecided {
   }
 
   /**
-   * Whether the program may go on with the call if no answer comes.
+   * Whether the program goes on with the call if no answer comes.
    * @param {Request} request
    */
   serves(request) {
@@ -84,21 +84,12 @@ class Undecided {
   }
 
   /**
-   * Whether it has said that it will.
-   * @param {Request} request
-   */
-  surelyServes(request) {
-    return isCharge(request) || ((request.isRejected || (request.undecided ?? this.#choice) === 'admit') && this.#admits(request));
-  }
-
-  /**
    * Returns a name for each part, by which it can be settled.
    * @param {Part[]} parts
-   * @param {boolean} isSure
    * @param {number} begun
    */
-  #serve(parts, isSure, begun, attempt = Attempt.unsent(parts, begun)) {
-    return this.#courier.change((backlog, now) => backlog.giveUp(attempt, now, true, isSure));
+  #serve(parts, begun, attempt = Attempt.unsent(parts, begun)) {
+    return this.#courier.change((backlog, now) => backlog.giveUp(attempt, now, true));
   }
 
   /** @param {Request} request */
