@@ -7,6 +7,7 @@ const {isSkipped} = require('./exemptions');
 const {Freeing} = require('./freeing');
 const {gatedRequests} = require('./gated_requests');
 const {forbidsKey, keyWord} = require('./keys');
+const {LimitHeaders} = require('./limit_headers');
 const {acquireOne} = require('./own_acquire');
 const {guardPool} = require('./pg_pools');
 const {Preflights, isPreflight} = require('./preflights');
@@ -16,7 +17,6 @@ const {Renewal} = require('./renewals');
 const {isMadeUp, watchHead, watchResponse} = require('./responses');
 const {CALL_OFF, Quotas, REFUNDABLE, routeLimits} = require('./route_limits');
 const {RareWarning, Warnings} = require('./warnings');
-const {xRateLimitHeaders} = require('./x_ratelimit');
 
 /**
  * @typedef {import('./middleware').Limit} Limit
@@ -41,7 +41,6 @@ class Gate {
   #acquire;
   #skip;
   #headers;
-  #xRateLimit;
   #graceMs;
   #serverless;
   #route;
@@ -68,8 +67,7 @@ class Gate {
     this.#limits = limits ?? [{name: String(limit), key}];
     this.#acquire = limits ? (wanted) => client.acquireAll(wanted) : ([one]) => acquireOne(client, one);
     this.#skip = skip;
-    this.#headers = headers;
-    this.#xRateLimit = xRateLimit;
+    this.#headers = new LimitHeaders(this.#limits, headers, xRateLimit);
     this.refusals = new Refusals(refusal, (what) => this.#complain(what));
     this.#route = route;
     this.#graceMs = graceMs;
@@ -171,8 +169,7 @@ class Gate {
     }
     const isBusy = !decisions.admitted && decisions.reason === BUSY; // this server is full, not the visitor's quota
     if (isBusy) this.#adaptive.add(decisions.refusedBy);
-    const headers = this.#headers && !isBusy ? {...decisions.headers} : {};
-    if (this.#xRateLimit && !isBusy) Object.assign(headers, xRateLimitHeaders(decisions, response));
+    const headers = isBusy ? {} : this.#headers.of(decisions, raw);
     if (!decisions.admitted) return {headers, refusal: await this.refusals.of(request, decisions, headers)};
     // A node admits from its share at once, so the answer has waited for this process. Other decisions take time of their own.
     const begun = decisions.results.every(({source}) => source === 'local') ? asked : undefined;

@@ -12,6 +12,10 @@ export interface Limit {
   used?: (request: any, response: any) => number | undefined | Promise<number | undefined>;
   /** What this limit does not count, as in the middleware's own `skip`. */
   skip?: Skip | Skip[];
+  /** Such as '-tokens': this limit shows in X-RateLimit-Limit-tokens, -Remaining-tokens and -Reset-tokens, and not in the plain set. */
+  suffix?: string;
+  /** False leaves this limit out of RateLimit, RateLimit-Policy and X-RateLimit-*. */
+  headers?: boolean;
 }
 
 export type Skip = string | OfRequest<boolean>;
@@ -25,8 +29,8 @@ export interface Options<Rate extends string = never> {
   skip?: Skip | Skip[];
   /** Whether responses get RateLimit and RateLimit-Policy. */
   headers?: boolean;
-  /** Whether they get X-RateLimit-Limit, -Remaining and -Reset. */
-  xRateLimit?: boolean;
+  /** Whether they get X-RateLimit-Limit, -Remaining and -Reset. With 'unix', Reset is a Unix time in seconds. */
+  xRateLimit?: boolean | 'unix';
   /**
    * The body of a refusal: text, bytes, or what JSON can hold. In Fastify, also a stream or a Response. Or a handler of the framework,
    * which finds the status and headers set. An error goes to the application's error handler, whose 500 becomes the default refusal.

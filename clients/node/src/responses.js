@@ -4,12 +4,11 @@ const {Socket} = require('node:net');
 const {clearTimeout, setImmediate, setTimeout} = require('node:timers');
 const {outcomeOfStatus} = require('./calls');
 const {holdEnd, keepOpen, setHeaders} = require('./holding');
-const {X_RATELIMIT} = require('./x_ratelimit');
+const {removeLimitHeaders} = require('./limit_headers');
 
 /** @typedef {{status: number, headers: Record<string, string>, body: string | Buffer}} Replacement */
 
-// They describe the handler's body, or a bill that is refunded.
-const REPLACED_HEADERS = ['Content-Encoding', 'Transfer-Encoding', 'ETag', 'RateLimit', 'RateLimit-Policy', ...X_RATELIMIT];
+const BODY_HEADERS = ['Content-Encoding', 'Transfer-Encoding', 'ETag'];
 
 /**
  * Calls each `end` once. A handler goes on after its visitor has left, so its request ends only when it answers. Some handlers
@@ -101,7 +100,8 @@ function replaceFailure(res, replacementOf) {
     if (replacement || res.headersSent || ownStatus < 500 || !(replacement = replacementOf(ownStatus))) return replacement !== undefined;
     const {status, headers, body} = replacement;
     setHeaders(res, ownHeaders);
-    for (const name of REPLACED_HEADERS) res.removeHeader(name);
+    for (const name of BODY_HEADERS) res.removeHeader(name);
+    removeLimitHeaders(res);
     setHeaders(res, {...headers, 'Content-Length': Buffer.byteLength(body)});
     if (res.req.httpVersionMajor !== 2) res.statusMessage = '';
     res.statusCode = status;
