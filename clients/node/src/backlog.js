@@ -60,6 +60,7 @@ class Job {
   limit = ''; // of a call
   size = JOB_BYTES;
   isGuess = false; // there may be nothing to settle
+  mayBeDone = false; // an earlier command of this client may have settled it
   isHeld = false; // a call that still runs
   due = 0; // infinite while it is under way
   copies = 0; // that may have arrived
@@ -162,9 +163,10 @@ class Backlog {
   /**
    * @param {Words} words
    * @param {number} now
+   * @param {boolean} mayBeDone
    */
-  settle(words, now) {
-    this.#add(new Job(now, words), now);
+  settle(words, now, mayBeDone) {
+    this.#add(Object.assign(new Job(now, words), {mayBeDone}), now);
   }
 
   /**
@@ -208,11 +210,13 @@ class Backlog {
    */
   hear(attempt, answer, now) {
     attempt.answer = answer;
-    for (const {limit, key} of answer instanceof Silence && attempt.namesSlot ? attempt.parts : []) {
+    const freesSlots = answer instanceof Silence && Boolean(attempt.namesSlot);
+    for (const {limit, key} of freesSlots ? attempt.parts : []) {
       const job = new Job(now, ['BRIGADE.SETTLE', 'SLOT', attempt.name, limit, key]);
       this.#add(Object.assign(job, {isGuess: true, size: JOB_BYTES + key.length}), now);
     }
     for (const call of attempt.calls) {
+      call.mayBeDone ||= freesSlots;
       // A second report would add to a plain quota's error.
       if (call.copies === 0 || call.words(now)[0] === 'BRIGADE.SETTLE') this.#add(call, call.dueAfter(now));
     }
@@ -316,7 +320,7 @@ class Backlog {
    * @param {string} node its address, if another one can overrule its rejection
    */
   answered(job, answer, now, node = '') {
-    const {code = '', text = ''} = answer instanceof Failure ? answer : {};
+    const {code = '', text = '', isNotOpen = false} = answer instanceof Failure ? answer : {};
     const isDoubted = node !== '' && answer instanceof Failure && answer.mayBeOutdated && ['', node].includes(job.rejectedBy);
     if (isDoubted) job.rejectedBy = node;
     if (code === 'UNAVAILABLE' || isDoubted) job.copies--;
@@ -326,7 +330,7 @@ class Backlog {
     const isFinal = !isDoubted && !(answer instanceof Silence) && !['UNAVAILABLE', 'UNCERTAIN', 'TRYAGAIN'].includes(code);
     if (job.due === Infinity && this.#jobs.has(job.name)) { // otherwise its late answer has come meanwhile, or it was dropped
       if (!isFinal) this.#add(job, isDoubted ? now : now + REPEATED_MS);
-      else if (['', 'CONFLICT'].includes(code) || text.includes('no such reservation')) this.#remove(job);
+      else if (code === '' || (isNotOpen && (job.copies > 1 || job.mayBeDone))) this.#remove(job);
       else this.#drop(job, text, now);
     }
     return isFinal;

@@ -49,6 +49,7 @@ class Client {
   #limits = new Limits();
   #courier = new Courier(this, this.#limits);
   #charges = new Set(); // under way: a caller who does not await one may close at once
+  #ended = new WeakSet(); // decisions whose reservation this client has settled, or counted as lost
   #localRates;
   #undecided;
   #storeTimeoutMs;
@@ -82,7 +83,7 @@ class Client {
     this.connecting = {token: token || undefined, tls};
     this.#waits = new Waits(this, this.#undecided, (request, attempts) => this.#askOwner(request, attempts));
     // Decisions that no node took; requests that one node did not answer, or could not decide; settlements, and
-    // reports of undecided calls, that no node took.
+    // reports of undecided calls, that did not take effect.
     this.counts = {undecided: 0, failovers: 0, unsettled: 0};
   }
 
@@ -159,12 +160,16 @@ class Client {
     const nodes = [...this.nodes.filter(isGiver), ...this.nodes.filter((node) => !isGiver(node))];
     const words = ['BRIGADE.SETTLE', decision.reservation, ...(cost === undefined ? [] : [costWord(cost)])];
     if (outcome !== undefined || cost === undefined) words.push('OUTCOME', outcome ?? 'ok');
+    const [failures, wasEnded] = [[], this.#ended.has(decision)];
+    const mayBeDone = () => wasEnded || failures.some((one) => mayHaveArrived(one) || one.code === 'TRYAGAIN');
+    this.#ended.add(decision);
     try {
-      const found = await this.#ask(this.#awake(nodes), {words, timeoutMs: SETTLING_MS});
+      const found = await this.#ask(this.#awake(nodes), {words, timeoutMs: SETTLING_MS, failures});
       if (found) return {settled: true, refunded: found.answer[0], overdraft: found.answer[1]};
-      this.#courier.change((backlog, now) => backlog.settle(words, now));
+      this.#courier.change((backlog, now) => backlog.settle(words, now, mayBeDone()));
     } catch (error) {
-      if (error.code !== 'CONFLICT' && !error.message.includes('no such reservation')) throw error;
+      if (!(error instanceof RequestError && failures.at(-1).isNotOpen)) throw error;
+      if (!mayBeDone()) this.#courier.noteLoss(error.message);
     }
     return not;
   }
@@ -244,10 +249,7 @@ class Client {
   #ending(limit, decision, begun) {
     if (decision.call) this.#courier.change((backlog, now) => backlog.hold(decision.call, now));
     if (decision.reservation || decision.call) {
-      return (outcome, cost) => this.settle(decision, cost, {outcome}).then(() => {}, (error) => {
-        console.error(`brigade: a slot was not settled: ${error.message}`);
-        this.counts.unsettled++;
-      });
+      return (outcome, cost) => this.settle(decision, cost, {outcome}).then(() => {}, (error) => this.#courier.noteLoss(error.message));
     }
     if (!decision.wantsReport) return undefined;
     return async (outcome) => this.#reports.add(decision.node, limit, outcome, performance.now() - begun);

@@ -45,13 +45,16 @@ class Courier {
   change(change, closing = false) {
     const result = change(this.#backlog, performance.now());
     const dropped = this.#backlog.dropped.splice(0);
-    if (dropped.length > 0) {
-      this.#client.counts.unsettled += dropped.length;
-      this.#warning.say(`a settlement or the report of an undecided call was dropped, which a quota may miss: ${dropped.at(-1)} `
-        + `(${this.#client.counts.unsettled} so far)`, closing);
-    }
+    if (dropped.length > 0) this.noteLoss(dropped[dropped.length - 1], dropped.length, closing);
     if (!this.#backlog.isEmpty && !working.has(this)) this.#run();
     return result;
+  }
+
+  /** @param {string} why */
+  noteLoss(why, count = 1, closing = false) {
+    this.#client.counts.unsettled += count;
+    this.#warning.say(`a settlement or the report of an undecided call was dropped, so a limit may miss the real cost: ${why} `
+      + `(${this.#client.counts.unsettled} so far)`, closing);
   }
 
   // Calls that still run count at their estimate.

@@ -20,6 +20,7 @@ class Failure {
     this.lacksRights = text.startsWith('UNAVAILABLE no rights');
     // Its node is drained, cut off or full: another connection to the same address may lead to one that is not.
     this.moves = full || text.includes('is drained') || this.lacksRights;
+    this.isNotOpen = this.code === 'CONFLICT' || text.includes('no such reservation'); // of a settlement's reservation
     this.mayBeOutdated = BY_USERS_OR_LIMITS.test(text); // it depends on its node's copy of the users or the limits
   }
 }

@@ -1,0 +1,32 @@
+'use strict';
+// Settlements that are late, or that do not take effect.
+const assert = require('node:assert/strict');
+const {test} = require('node:test');
+const {newClient} = require('../adapter_tests/support');
+const {PATIENT, left, relayed, until} = require('./support');
+
+for (const isQueued of [false, true]) {
+  test(`a settlement without effect is counted, and logged once a minute, queued ${isQueued}`, PATIENT, async (t) => {
+    const [{client, relay}, {mock}] = [await relayed(t), t.mock.method(console, 'error', () => {})];
+    for (const count of [1, 2]) {
+      const decision = await client.acquire('bill', {key: t.name, cost: 10, reserve: true});
+      await newClient().settle(decision, 1);
+      relay.meddle = ([name]) => isQueued && name === 'BRIGADE.SETTLE' && '-UNAVAILABLE no leader';
+      assert.equal((await client.settle(decision, 5)).settled, false);
+      relay.meddle = () => {};
+      await until(t, () => client.counts.unsettled === count);
+    }
+    assert.equal(mock.callCount(), 1);
+    assert.match(mock.calls[0].arguments[0], /settlement.*CONFLICT/);
+  });
+}
+
+test('a conflict that an earlier attempt explains is not counted', PATIENT, async (t) => {
+  const {client, relay} = await relayed(t);
+  const [twice, lost] = await Promise.all([1, 2].map(() => client.acquire('bill', {key: t.name, cost: 10, reserve: true})));
+  for (const cost of [1, 2]) await client.settle(twice, cost);
+  relay.meddle = ([name]) => name === 'BRIGADE.SETTLE' && (relay.named('SETTLE').length === 3 ? 'lose' : '-CONFLICT settled before');
+  await client.settle(lost, 1);
+  await client.close();
+  assert.deepEqual([await left(t, 'bill'), relay.named('SETTLE').length, client.counts.unsettled], [98, 4, 0]);
+});
