@@ -2,7 +2,6 @@ package brigade
 
 import (
 	"cmp"
-	"context"
 	"strconv"
 	"strings"
 	"time"
@@ -25,11 +24,6 @@ type Arrival struct {
 // WantsArrival is whether the limit has shown that it may have ceilings.
 func (c *Client) WantsArrival(limit string) bool {
 	return c.limits.of(limit).adapts
-}
-
-// AcquireArrived is AcquireAll for a middleware, which must call Begin for each result. The arrival may be nil.
-func (c *Client) AcquireArrived(ctx context.Context, parts []Part, arrival *Arrival) (Decisions, error) {
-	return c.acquireAll(ctx, parts, 0, arrival, false)
 }
 
 func (a *Arrival) routeWord() string {

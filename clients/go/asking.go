@@ -20,6 +20,7 @@ type command struct {
 	attempts      []*attempt    // that may have arrived, but were not decided
 	answered      *attempt      // that a node has decided
 	waiter        *waiter       // of a call that waits
+	needsTraits   bool          // of its limits, because the client tracks its call
 	isRejected    bool          // a middleware has logged its error, and serves it if it is admitted
 	mayBeRepeat   bool          // an earlier copy may have had its effect
 	isReport      bool          // a node that takes it may still be too slow to decide
@@ -180,7 +181,8 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 	if tried != nil {
 		words = tried.withOptions(words)
 		late = &lateAnswer{holds: asked.holds, serves: c.serves(asked), isServed: &tried.isServed}
-		if c.local.needsTerms(asked.parts) {
+		// The program may give a slot or a reservation to Begin.
+		if c.local.needsTerms(asked.parts) || (asked.needsTraits || asked.holds) && c.limits.lacksTraits(asked.parts) {
 			words = append(words, "TERMS")
 		}
 		late.hear = func(answer any) {

@@ -8,13 +8,14 @@ import (
 	"strconv"
 	"sync/atomic"
 	"time"
+
+	"brigade/internal/timing"
 )
 
 // What the nodes must still be told: the final cost of undecided calls, and settlements that failed. It does no I/O.
 
 const (
 	kept      = 10 * time.Minute // after which a bill is final
-	held      = 9 * time.Minute  // after which a call that nobody has ended counts at its estimate
 	awaited   = 2 * time.Second  // a report waits so long for the late answer, which may make it needless
 	claimed   = time.Second      // in which the caller may hold a call that was just let in, or take it back
 	repeated  = time.Second      // after which a command that failed is sent again
@@ -29,7 +30,7 @@ const (
 type taking struct {
 	limit, key, cost, id, priority string
 	reserve, charge                bool
-	refundable                     bool // it may be taken back in full
+	refundable                     bool // a middleware may take it back in full
 }
 
 // attempt is an acquire as it is sent to one node. Its random name is its CALL, and its SLOT if namesSlot.
@@ -68,12 +69,17 @@ type job struct {
 	limit, cost    string
 	outcome        Outcome
 	served, isHeld bool
+	costSoFar      func() string // nil: nobody has said that it runs
 	awaitedUntil   time.Time
 	claimedUntil   time.Time // zero: it has ended
 }
 
 func (j *job) isDue(now time.Time) bool {
 	return !j.isUnderWay && !j.due.After(now)
+}
+
+func (j *job) runsReserved() bool {
+	return j.isHeld && j.costSoFar != nil && j.attempt.parts[j.index].reserve
 }
 
 func (j *job) reservation() string {
@@ -88,12 +94,12 @@ func (j *job) reservation() string {
 	return reservation
 }
 
-func (j *job) dueAfter(now time.Time) time.Time {
+func (b *backlog) dueAfter(j *job, now time.Time) time.Time {
 	words := j.words(now)
 	part := j.attempt.parts[j.index]
 	needsEnd := part.reserve || part.refundable || words != nil && words[0] != reporting // a fixed cost does not
 	if j.isHeld && needsEnd {
-		return j.since.Add(held)
+		return j.since.Add(b.held)
 	} else if j.attempt.answer == nil {
 		return j.awaitedUntil
 	} else if j.claimedUntil.After(now) {
@@ -139,7 +145,8 @@ func (j *job) words(now time.Time) []string {
 
 type backlog struct {
 	limits  *limits
-	order   list.List // of *job
+	held    time.Duration // after which a call that nobody has begun or ended counts at its estimate
+	order   list.List     // of *job
 	byName  map[string]*list.Element
 	bytes   int
 	noQuota map[string]time.Time // when each limit last said so
@@ -147,7 +154,7 @@ type backlog struct {
 }
 
 func newBacklog(known *limits) *backlog {
-	return &backlog{limits: known, byName: map[string]*list.Element{}, noQuota: map[string]time.Time{}}
+	return &backlog{limits: known, held: timing.Held, byName: map[string]*list.Element{}, noQuota: map[string]time.Time{}}
 }
 
 func (b *backlog) settle(words []string, mayBeRepeat bool, now time.Time) {
@@ -166,7 +173,7 @@ func (b *backlog) giveUp(a *attempt, now time.Time, served bool) (names []string
 			call.served, call.isHeld, call.cost, call.claimedUntil = true, part.reserve, part.cost, now.Add(claimed)
 		}
 		a.calls, names = append(a.calls, call), append(names, call.name)
-		b.add(call, call.dueAfter(now))
+		b.add(call, b.dueAfter(call, now))
 	}
 	return names
 }
@@ -175,25 +182,6 @@ func newCall(a *attempt, index int, now time.Time) *job {
 	part := a.parts[index]
 	return &job{name: a.name + "/" + strconv.Itoa(index), since: a.sent, size: jobBytes + len(part.key) + len(part.id),
 		attempt: a, index: index, limit: part.limit, cost: "0", outcome: Ignore, awaitedUntil: now.Add(awaited)}
-}
-
-// keep is for a refundable part that a strict limit has admitted. If it is not reserved, it returns a name by which end can take it back.
-func (b *backlog) keep(a *attempt, index int, now time.Time) string {
-	call, part := newCall(a, index, now), a.parts[index]
-	if call.reservation() == "" {
-		call.served, call.isHeld, call.cost, call.claimedUntil = true, true, part.cost, now.Add(claimed)
-		b.add(call, call.dueAfter(now))
-		return call.name
-	}
-	if b.limits.of(part.limit).hasWindow == unknown { // the report of a free call changes no bill, and its answer tells
-		b.limits.noteWindow(part.limit, false)
-		words := []string{reporting, part.limit, "0", "CALL", newName(), "AGE", "0", "COST", "0"}
-		if part.key != "" {
-			words = append(words, "KEY", part.key)
-		}
-		b.add(&job{name: newName(), since: now, size: call.size, command: words, isGuess: true, limit: part.limit}, now)
-	}
-	return ""
 }
 
 // hear takes an answer that nobody waits for, or a silence if it is lost.
@@ -208,7 +196,7 @@ func (b *backlog) hear(a *attempt, answer any, now time.Time) {
 	for _, call := range a.calls {
 		// A second report would add to a plain quota's error.
 		if words := call.words(now); call.copies == 0 || words != nil && words[0] != reporting {
-			b.add(call, call.dueAfter(now))
+			b.add(call, b.dueAfter(call, now))
 		}
 	}
 }
@@ -222,10 +210,10 @@ func (b *backlog) replace(a *attempt, now time.Time) {
 }
 
 // hold notes that the call runs until end.
-func (b *backlog) hold(name string, now time.Time) {
+func (b *backlog) hold(name string, costSoFar func() string, now time.Time) {
 	if call := b.find(name); call != nil && call.copies == 0 {
-		call.isHeld = true
-		call.due = call.dueAfter(now)
+		call.isHeld, call.costSoFar = true, costSoFar
+		call.due = b.dueAfter(call, now)
 	}
 }
 
@@ -236,14 +224,30 @@ func (b *backlog) end(name, cost string, outcome Outcome, now time.Time) {
 		if call.isHeld, call.outcome = false, outcome; cost != "" {
 			call.cost = cost
 		}
-		call.due = call.dueAfter(now)
+		call.due = b.dueAfter(call, now)
 	}
 }
 
 func (b *backlog) endAll(now time.Time) {
 	for name := range b.byName {
-		b.end(name, "", Ignore, now)
+		cost := ""
+		if j := b.find(name); j.runsReserved() {
+			cost = j.costSoFar()
+		}
+		b.end(name, cost, Ignore, now)
 	}
+}
+
+// carryOn is for a call that runs for longer than a node takes its report. It calls the attempt off, and the call goes on as one
+// that begins now, and that no node has got.
+func (b *backlog) carryOn(j *job, now time.Time) {
+	old := newCall(j.attempt, j.index, now)
+	if old.name = newName(); j.attempt.calls != nil {
+		j.attempt.calls[j.index] = old
+	}
+	j.attempt, j.index, j.since = unsentAttempt(j.attempt.parts[j.index:j.index+1], now), 0, now
+	j.due = b.dueAfter(j, now)
+	b.add(old, now)
 }
 
 // urgent returns those that a response should wait for: their calls have ended, and few responses have waited for them.
@@ -279,7 +283,9 @@ func (b *backlog) due(now time.Time, most int) (found []*job) {
 		if at = at.Next(); !j.isDue(now) {
 			continue
 		}
-		if now.Sub(j.since) < kept && b.words(j, now) != nil {
+		if j.runsReserved() {
+			b.carryOn(j, now)
+		} else if now.Sub(j.since) < kept && b.words(j, now) != nil {
 			found = append(found, j)
 		} else {
 			b.drop(j, "no node took it in ten minutes", now)
@@ -308,7 +314,6 @@ func (b *backlog) answered(j *job, answer any, now time.Time, n *node, hasOthers
 	case silence, unsent:
 		isFinal = false
 	case string:
-		b.limits.noteWindow(j.limit, answer != "no_quota")
 		if delete(b.noQuota, j.limit); answer == "no_quota" {
 			b.noQuota[j.limit] = now
 		}

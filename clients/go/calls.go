@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
-	"time"
 )
 
 // Outcome is how a request ended. A limit with `adapt` follows the outcomes of its requests.
@@ -91,7 +89,7 @@ func (e *RefusedError) Error() string {
 // work returns the HTTP status of its answer, or 0 if it has none. The error is that of work or of Acquire, or a *RefusedError.
 func (c *Client) Call(ctx context.Context, limit string, request Request, work func() (status int, err error)) error {
 	request.Reserve = false
-	decision, err := c.Acquire(ctx, limit, request)
+	decision, err := c.acquireWhole(ctx, limit, request, true)
 	if err != nil {
 		return err
 	}
@@ -104,108 +102,4 @@ func (c *Client) Call(ctx context.Context, limit string, request Request, work f
 	status, err := work()
 	outcome = c.outcomeOfCall(status, err)
 	return err
-}
-
-// Running is an admitted request whose limit wants to know how it ends.
-type Running struct {
-	client   *Client
-	limit    string
-	decision Decision
-	cost     string
-	begun    time.Time
-	reported sync.Once
-
-	endRenewals func() (wait func()) // nil: it renews nothing
-}
-
-// Begin notes the start of an admitted request. It returns nil if the limit need not know the end; End accepts that.
-func (c *Client) Begin(limit string, decision Decision) *Running {
-	if decision.admission == nil && decision.Reservation == "" && !decision.WantsReport {
-		return nil
-	}
-	a := decision.admitted()
-	if decision.admission = a; a.call != "" {
-		c.courier.change(func(b *backlog, now time.Time) { b.hold(a.call, now) })
-	}
-	return &Running{client: c, limit: limit, decision: decision, cost: a.cost, begun: time.Now()}
-}
-
-// Backdate says that the request was admitted so long before Begin. Call it before End.
-func (r *Running) Backdate(span time.Duration) {
-	if r != nil {
-		r.begun = r.begun.Add(-span)
-	}
-}
-
-// Used tells the real cost of a request that holds a slot or a reservation. Call it before End.
-func (r *Running) Used(cost float64) {
-	if r != nil {
-		r.cost = costWord(cost)
-	}
-}
-
-// FirstByte tells that the response's head has been sent, if a ceiling wants to know that. Only the first call counts; End makes one.
-func (r *Running) FirstByte(outcome Outcome) {
-	if r != nil && r.decision.route != "" {
-		r.report(outcome)
-	}
-}
-
-func (r *Running) report(outcome Outcome) {
-	r.reported.Do(func() {
-		r.client.addOutcome(r.limit, r.decision.Node, report{outcome, r.begun, time.Since(r.begun), r.decision.route})
-	})
-}
-
-// End frees the request's slot or reports its outcome. Call it once. It does not block: the channel is closed when the slot
-// has been settled.
-func (r *Running) End(outcome Outcome) <-chan struct{} {
-	r.FirstByte(outcome)
-	if r != nil && (r.decision.Reservation != "" || r.decision.admission.call != "") {
-		wait := func() {}
-		if r.endRenewals != nil {
-			wait = r.endRenewals()
-		}
-		return r.client.ending.start(func() {
-			r.release(outcome)
-			wait()
-		})
-	}
-	if r != nil {
-		r.report(outcome)
-	}
-	done := make(chan struct{})
-	close(done)
-	return done
-}
-
-// release does not use the request's context, which may be what has ended the request.
-func (r *Running) release(outcome Outcome) {
-	if _, err := r.client.settle(context.Background(), r.decision, r.cost, outcome); err != nil {
-		r.client.courier.lose(err.Error())
-	}
-}
-
-// ending keeps the settlements that are under way, so that Close can wait for them. A WaitGroup would forbid starting one
-// during the wait.
-type ending struct {
-	channels sync.Map
-}
-
-func (e *ending) start(settle func()) <-chan struct{} {
-	done := make(chan struct{})
-	e.channels.Store(done, nil)
-	go func() {
-		settle()
-		e.channels.Delete(done)
-		close(done)
-	}()
-	return done
-}
-
-func (e *ending) wait() {
-	e.channels.Range(func(done, _ any) bool {
-		<-done.(chan struct{})
-		return true
-	})
 }

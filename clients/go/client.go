@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"brigade/internal/store"
+	"brigade/internal/timing"
 )
 
 const (
@@ -104,6 +105,7 @@ type Client struct {
 	limits                          limits
 	local                           localRates
 	reports                         reports
+	renewals                        renewals
 	ending                          ending
 	warning, shortage               rareWarning
 	lines                           lines
@@ -122,6 +124,7 @@ func NewClient(nodes string, options Options) (*Client, error) {
 	}
 	c := &Client{options: options, storeTimeout: storeTimeout, local: localRates{byLimit: map[string]*localRate{}}}
 	c.courier.client, c.courier.backlog = c, newBacklog(&c.limits)
+	c.renewals.longestPause = timing.Renewal
 	preferred, err := parseEndpoints(nodes, "address", options)
 	if err != nil {
 		return nil, err
@@ -151,20 +154,24 @@ func NewClient(nodes string, options Options) (*Client, error) {
 
 // Acquire takes tokens of the limit. The error is a *RequestError, or the context's.
 func (c *Client) Acquire(ctx context.Context, limit string, request Request) (Decision, error) {
+	return c.acquireWhole(ctx, limit, request, false)
+}
+
+func (c *Client) acquireWhole(ctx context.Context, limit string, request Request, needsTraits bool) (Decision, error) {
 	cost := "1"
 	if request.Cost != 0 {
 		cost = strconv.Itoa(request.Cost)
 	}
-	return c.acquire(ctx, limit, request, cost, request.options())
+	return c.acquire(ctx, limit, request, cost, request.options(), needsTraits)
 }
 
 // AcquireFloat is Acquire for a cost of 0 or with a fraction, which is rounded up to a millionth. It ignores request.Cost.
 func (c *Client) AcquireFloat(ctx context.Context, limit string, cost float64, request Request) (Decision, error) {
 	request.Cost = 0
-	return c.acquire(ctx, limit, request, costWord(cost), append(request.options(), "COST", costWord(cost)))
+	return c.acquire(ctx, limit, request, costWord(cost), append(request.options(), "COST", costWord(cost)), false)
 }
 
-func (c *Client) acquire(ctx context.Context, limit string, request Request, cost string, options []string) (Decision, error) {
+func (c *Client) acquire(ctx context.Context, limit string, request Request, cost string, options []string, needsTraits bool) (Decision, error) {
 	words := append([]string{"BRIGADE.ACQUIRE", limit}, options...)
 	if request.ID != "" {
 		words = append(words, "ID", keyWord(request.ID))
@@ -180,7 +187,7 @@ func (c *Client) acquire(ctx context.Context, limit string, request Request, cos
 		timeout = charging
 	}
 	asked := &command{words: c.withReason(words), timeout: timeout, wait: time.Duration(request.WaitMs) * time.Millisecond,
-		limit: limit, key: request.Key,
+		limit: limit, key: request.Key, needsTraits: needsTraits,
 		parts: []taking{{limit, keyWord(request.Key), cost, keyWord(request.ID), request.Priority, request.Reserve, request.Charge, false}}}
 	asked.once = request.ID == "" // a strict limit charges an id once, however often it comes
 	asked.holds = request.Reserve || asked.once && !request.Charge && c.limits.of(limit).mayHaveSlots()
@@ -301,6 +308,7 @@ func (c *Client) askOwner(ctx context.Context, asked *command) (*node, []any, De
 		c.routes.decided(asked.limit)
 	}
 	if answer != nil && asked.parts != nil {
+		c.limits.noteTraits(asked.parts, answer)
 		c.local.learn(asked.parts, answer)
 	}
 	if answer == nil && err == nil {

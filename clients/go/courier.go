@@ -72,7 +72,7 @@ func (c *courier) lose(why string) {
 	c.change(func(b *backlog, _ time.Time) { b.dropped = append(b.dropped, why) })
 }
 
-// drain counts calls that still run at their estimate.
+// drain counts calls that still run at their cost so far, or else at their estimate.
 func (c *courier) drain() {
 	if c.change((*backlog).endAll) {
 		c.work(time.Now().Add(draining), true)

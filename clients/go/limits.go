@@ -1,6 +1,7 @@
 package brigade
 
 import (
+	"slices"
 	"sync"
 	"time"
 )
@@ -15,26 +16,8 @@ type limitFacts struct {
 	source       string // local for a spread limit, home or strict for one with an owner; empty: unknown
 	withoutSlots bool
 	adapts       bool // it has asked for a report, or a ceiling has refused
-	isSlow       fact // it takes about an hour or more to refill, for any key so far
-	hasWindow    fact // only the answer to a report tells
-
-	firstRenewal time.Duration // of a slot, as the answer to a renewal has told at renewedAt
-	renewedAt    time.Time
-}
-
-type fact int
-
-const (
-	unknown fact = iota
-	no
-	yes
-)
-
-func factOf(is bool) fact {
-	if is {
-		return yes
-	}
-	return no
+	traits
+	toldAt time.Time // when a node has told the traits
 }
 
 func (f limitFacts) mayHaveSlots() bool {
@@ -68,29 +51,21 @@ func (l *limits) noteCeiling(name string) {
 	})
 }
 
-func (l *limits) noteSlow(name string, is bool) {
-	l.learn(name, func(facts limitFacts) limitFacts {
-		facts.isSlow = factOf(is || facts.isSlow == yes) // another key may have the terms of a quota
-		return facts
-	})
+func (l *limits) lacksTraits(parts []taking) bool {
+	return slices.ContainsFunc(parts, func(part taking) bool { return time.Since(l.of(part.limit).toldAt) > traitsTrusted })
 }
 
-func (l *limits) noteWindow(name string, has bool) {
-	l.learn(name, func(facts limitFacts) limitFacts {
-		facts.hasWindow = factOf(has)
-		return facts
-	})
-}
-
-// noteHold takes 0 for a limit without slots.
-func (l *limits) noteHold(name string, hold time.Duration) {
-	now := time.Now()
-	l.learn(name, func(facts limitFacts) limitFacts {
-		if facts.firstRenewal, facts.renewedAt = min(hold/3, holdTrusted), now; hold == 0 {
-			facts.firstRenewal = holdTrusted
+func (l *limits) noteTraits(parts []taking, answer []any) {
+	for i, one := range resultsOf(answer) {
+		if told := traitsOf(one.([]any)); told.isKnown() {
+			l.learn(parts[i].limit, func(facts limitFacts) limitFacts {
+				if facts.traits != told || time.Since(facts.toldAt) > traitsTrusted {
+					facts.traits, facts.toldAt = told, time.Now()
+				}
+				return facts
+			})
 		}
-		return facts
-	})
+	}
 }
 
 // learn takes the write lock only for news.

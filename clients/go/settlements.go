@@ -20,6 +20,8 @@ type Settlement struct {
 type admission struct {
 	taking
 	call    string      // names an undecided call in the backlog
+	attempt *attempt    // that a strict quota has admitted without a reservation; a report can take it back
+	index   int         // of its part there
 	isEnded atomic.Bool // the client has settled it, or has counted it as lost
 }
 
@@ -55,6 +57,9 @@ func (c *Client) settle(ctx context.Context, decision Decision, cost string, out
 			outcome = OK
 		}
 		c.courier.change(func(b *backlog, now time.Time) { b.end(a.call, cost, outcome, now) })
+	}
+	if a.attempt != nil && cost == "0" && !a.isEnded.Swap(true) {
+		c.courier.change(func(b *backlog, now time.Time) { b.add(newCall(a.attempt, a.index, now), now) })
 	}
 	if decision.Reservation == "" {
 		return Settlement{}, nil

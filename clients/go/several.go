@@ -29,7 +29,7 @@ type Decisions struct {
 
 // AcquireAll takes the tokens of all parts, or of none. It waits for tokens for up to waitMs.
 func (c *Client) AcquireAll(ctx context.Context, parts []Part, waitMs int) (Decisions, error) {
-	return c.acquireAll(ctx, parts, waitMs, nil, false)
+	return c.acquireAll(ctx, c.commandFor(parts, takings(parts), waitMs))
 }
 
 func (p Part) cost() float64 {
@@ -49,16 +49,21 @@ func takings(parts []Part) []taking {
 
 // NoDecisions is for a middleware: the answer for parts that AcquireAll has rejected. If it admits them, they are reported as served.
 func (c *Client) NoDecisions(parts []Part) Decisions {
-	all := c.answerAlone(&command{parts: takings(parts), isRejected: true}, time.Now())
+	asked := &command{parts: takings(parts), isRejected: true}
+	for i := range asked.parts { // their reports wait for the end, since the request may fail, or a route may refuse it
+		asked.parts[i].refundable = true
+	}
+	all := c.answerAlone(asked, time.Now())
 	if !all.Admitted || len(parts) == 0 {
 		all.Results = nil
 	}
 	return all
 }
 
-func (c *Client) commandFor(parts []Part, waitMs int) *command {
+// commandFor may reserve more than the caller has wanted, for a refund.
+func (c *Client) commandFor(parts []Part, wanted []taking, waitMs int) *command {
 	asked := &command{words: []string{"BRIGADE.ACQUIREALL"}, timeout: c.Timeout(), wait: time.Duration(waitMs) * time.Millisecond,
-		limit: parts[0].Limit, parts: takings(parts)}
+		parts: wanted}
 	mayHaveSlots := false
 	for _, part := range parts {
 		asked.words = append(append(asked.words, part.Limit), Request{Key: part.Key, Priority: part.Priority}.options()...)
@@ -70,7 +75,7 @@ func (c *Client) commandFor(parts []Part, waitMs int) *command {
 			asked.words = append(asked.words, "RESERVE")
 		}
 		asked.words = append(asked.words, "AND")
-		if asked.key == "" && part.Key != "" { // its owner is asked
+		if asked.limit == "" || asked.key == "" && part.Key != "" { // its owner is asked
 			asked.limit, asked.key = part.Limit, part.Key
 		}
 		asked.once = asked.once || part.ID == ""
@@ -82,14 +87,10 @@ func (c *Client) commandFor(parts []Part, waitMs int) *command {
 	return asked
 }
 
-func (c *Client) acquireAll(ctx context.Context, parts []Part, waitMs int, arrival *Arrival, refundable bool) (Decisions, error) {
+func (c *Client) acquireAll(ctx context.Context, asked *command) (Decisions, error) {
+	parts := asked.parts
 	if len(parts) == 0 {
 		return Decisions{}, &RequestError{"ERR", "expected at least one part"}
-	}
-	asked := c.commandFor(parts, waitMs)
-	asked.arrival = arrival
-	for i := range parts {
-		asked.parts[i].refundable = refundable
 	}
 	if err := asked.choose(ctx); err != nil {
 		return Decisions{}, err
@@ -109,12 +110,12 @@ func (c *Client) acquireAll(ctx context.Context, parts []Part, waitMs int, arriv
 	decisions.Reason, _ = answer[3].(string)
 	for i, each := range answer[4].([]any) {
 		one := acquired(each.([]any)).from(node, asked, i)
-		one.route = routeToReport(each.([]any), arrival)
+		one.route = routeToReport(each.([]any), asked.arrival)
 		if decisions.Admitted {
-			c.limits.note(parts[i].Limit, one, !parts[i].Reserve)
-			c.keepCall(asked.answered, answer, i, &one)
+			c.limits.note(parts[i].limit, one, !parts[i].reserve && !(parts[i].refundable && one.Reservation != ""))
+			one.allowRefund(asked.answered, answer, i)
 		} else if one.Reason == "server_busy" {
-			c.limits.noteCeiling(parts[i].Limit)
+			c.limits.noteCeiling(parts[i].limit)
 		}
 		decisions.Results = append(decisions.Results, one)
 	}

@@ -1,7 +1,6 @@
 package brigadehttp
 
 import (
-	"context"
 	"crypto/tls"
 	"net"
 	"syscall"
@@ -26,10 +25,8 @@ func isOpen(connection net.Conn) bool {
 	return err == nil && raw.Control(func(uintptr) {}) == nil
 }
 
-// endWhenClosed does not wait if the reservation has no slot.
-func (g *gate) endWhenClosed(connection net.Conn, decision brigade.Decision, running *brigade.Running) {
-	_, err := g.client.Renew(context.Background(), decision)
-	for err == nil && isOpen(connection) {
+func endWhenClosed(connection net.Conn, running *brigade.Running) {
+	for isOpen(connection) {
 		time.Sleep(polling)
 	}
 	running.End(brigade.Ignore)

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"brigade"
-	"brigade/internal/policy"
 	"brigade/internal/pool"
 )
 
@@ -189,7 +188,7 @@ func (g *gate) decide(parts []brigade.Part, arrival *brigade.Arrival, next http.
 	}
 	for _, part := range parts {
 		if part.Key == noKey {
-			g.warnOfMissingKey(part.Limit, decisions)
+			g.warnOfMissingKey(part.Limit)
 		}
 	}
 	running, mustEnd := make([]*brigade.Running, len(decisions.Results)), false
@@ -223,7 +222,7 @@ func (g *gate) decide(parts []brigade.Part, arrival *brigade.Arrival, next http.
 	case !decisions.Admitted:
 		g.refuse(w, r, decisions)
 	case mustEnd || pool.HasGates.Load():
-		g.serve(parts, decisions.Results, running, next, &watchedResponse{ResponseWriter: w, held: held}, r)
+		g.serve(parts, running, next, &watchedResponse{ResponseWriter: w, held: held}, r)
 	default:
 		next.ServeHTTP(w, r)
 	}
@@ -304,16 +303,12 @@ func (g *gate) refuse(w http.ResponseWriter, r *http.Request, decisions brigade.
 	}
 }
 
-func (g *gate) warnOfMissingKey(limit string, decisions brigade.Decisions) {
+func (g *gate) warnOfMissingKey(limit string) {
 	if _, isKnown := g.keyless.LoadOrStore(limit, true); isKnown {
 		return
 	}
-	kind := "bucket"
-	if isQuota, _ := policy.IsQuota(decisions.Headers["RateLimit-Policy"], limit); isQuota {
-		kind = "quota"
-	}
-	log.Printf("brigade: limit %s: requests without a key share one %s, and are all refused once it is used up: "+
-		"authenticate before the limiter, or skip them", limit, kind)
+	log.Printf("brigade: limit %s: requests without a key share one bucket or quota, and are all refused once it is used up: "+
+		"authenticate before the limiter, or skip them", limit)
 }
 
 func (g *gate) complain(err error) {

@@ -25,9 +25,9 @@ func (g *gate) acquireUsable(visit context.Context, parts []brigade.Part, arriva
 	}
 	at := namedBy(err, parts)
 	if at < 0 || len(parts) == 1 {
-		return g.undecided(parts...), nil
+		return g.client.NoDecisions(parts), nil
 	}
-	own := g.undecided(parts[at])
+	own := g.client.NoDecisions(parts[at : at+1])
 	if !own.Admitted {
 		return own, nil
 	}
@@ -41,14 +41,6 @@ func (g *gate) acquireUsable(visit context.Context, parts []brigade.Part, arriva
 		unserved.End(brigade.Ignore)
 	}
 	return others, err
-}
-
-func (g *gate) undecided(parts ...brigade.Part) brigade.Decisions {
-	served := slices.Clone(parts)
-	for i := range served { // their reports wait for the end, since a route may refuse it
-		served[i].Reserve = served[i].Reserve || mayRefund()
-	}
-	return g.client.NoDecisions(served)
 }
 
 // namedBy returns the index of the part that a node's error is about, or -1.

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 
 	"brigade"
 	"brigade/internal/pool"
@@ -16,9 +17,8 @@ import (
 const buffered = 4096
 
 // serve runs the handler, and ends its request when the handler returns or panics.
-func (g *gate) serve(parts []brigade.Part, results []brigade.Decision, running []*brigade.Running, next http.Handler, response *watchedResponse,
-	r *http.Request) {
-	costs, returned := &usedCosts{}, false
+func (g *gate) serve(parts []brigade.Part, running []*brigade.Running, next http.Handler, response *watchedResponse, r *http.Request) {
+	costs, returned := &usedCosts{parts: parts, running: running, isTold: make([]atomic.Bool, len(parts))}, false
 	noteRefusal := func() { // of a gate, if the handler could not do without a place
 		if response.gated.IsRefused() && (response.status >= http.StatusBadRequest || response.status == 0 && !returned) {
 			costs.isRefused.Store(true)
@@ -34,18 +34,21 @@ func (g *gate) serve(parts []brigade.Part, results []brigade.Decision, running [
 	defer func() {
 		copyBack(r, inner)
 		noteRefusal()
-		outcome := outcomeOf(r.Context(), g.client, response, returned && !costs.isRefused.Load())
-		if g.Serverless && costs.isRefused.Load() {
+		isRefused := costs.isRefused.Load()
+		hasFailed := response.status >= http.StatusInternalServerError || response.status == 0 && !returned
+		outcome := outcomeOf(r.Context(), g.client, response, returned && !isRefused)
+		if g.Serverless && (isRefused || hasFailed) {
 			defer g.client.Flush() // a strict quota's refund is a report
 		}
 		for i, one := range running {
-			if cost, told := costs.of(parts[i].Limit); told {
-				one.Used(cost)
-			} else if parts[i].Reserve && response.status >= 300 && response.status < 500 { // a router may have answered
+			isFree := parts[i].Reserve && !costs.isTold[i].Load() && response.status >= 300 && response.status < 500 // a router may have answered
+			if isRefused || isFree {
 				one.Used(0)
+			} else if hasFailed {
+				one.Failed()
 			}
-			if results[i].Reservation != "" && isOpen(response.hijacked) {
-				go g.endWhenClosed(response.hijacked, results[i], one)
+			if one.IsMetered() && isOpen(response.hijacked) {
+				go endWhenClosed(response.hijacked, one)
 				continue
 			}
 			settled := one.End(outcome)
