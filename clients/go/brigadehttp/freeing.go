@@ -13,7 +13,7 @@ const (
 	keptBytes  = 128  // of a key
 )
 
-// freeing tells a middleware which keys are about to get a slot back: a customer's next request can overtake the settlement of its last.
+// freeing tells a middleware which keys are about to get a slot or tokens back: a customer's next request can overtake the settlement of its last.
 type freeing struct {
 	mutex   sync.Mutex
 	buckets map[string]*bucket
@@ -21,14 +21,16 @@ type freeing struct {
 
 type bucket struct {
 	underWay atomic.Int64
+	refunds  atomic.Bool // its settlements may give tokens back, and not only slots
 	freedAt  atomic.Pointer[time.Time]
 }
 
+func bucketName(part brigade.Part) string {
+	return part.Limit + " " + part.Key[:min(len(part.Key), keptBytes)]
+}
+
 func (f *freeing) of(part brigade.Part) *bucket {
-	if len(part.Key) > keptBytes {
-		part.Key = part.Key[:keptBytes]
-	}
-	name := part.Limit + " " + part.Key
+	name := bucketName(part)
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	if f.buckets[name] == nil {
@@ -40,8 +42,11 @@ func (f *freeing) of(part brigade.Part) *bucket {
 	return f.buckets[name]
 }
 
-func (f *freeing) note(part brigade.Part, settled <-chan struct{}) {
+func (f *freeing) note(part brigade.Part, refunds bool, settled <-chan struct{}) {
 	b := f.of(part)
+	if refunds {
+		b.refunds.Store(true)
+	}
 	b.underWay.Add(1)
 	go func() {
 		<-settled
@@ -51,9 +56,16 @@ func (f *freeing) note(part brigade.Part, settled <-chan struct{}) {
 	}()
 }
 
-// hasFreed is whether a settlement has ended since asked. It waits until ends for one that is under way.
-func (f *freeing) hasFreed(part brigade.Part, asked, ends time.Time) bool {
-	for b := f.of(part); time.Now().Before(ends); time.Sleep(time.Millisecond) {
+// hasFreed is whether a settlement that may lift a refusal with this reason has ended since asked. It waits until ends for one that is
+// under way.
+func (f *freeing) hasFreed(part brigade.Part, reason string, asked, ends time.Time) bool {
+	f.mutex.Lock()
+	b := f.buckets[bucketName(part)]
+	f.mutex.Unlock()
+	if b == nil || reason != "no_slot" && !(reason == "empty" && b.refunds.Load()) {
+		return false
+	}
+	for ; time.Now().Before(ends); time.Sleep(time.Millisecond) {
 		underWay := b.underWay.Load()
 		if at := b.freedAt.Load(); at != nil && !at.Before(asked) {
 			return true

@@ -22,7 +22,7 @@ const (
 	keyMax         = 64 << 10  // a longer key is sent as its hash
 	keysMax        = 200 << 10 // bytes of all keys, so that they fit into one command
 	priorityMax    = 128
-	asksMax        = 4   // for a request whose key keeps getting slots back
+	asksMax        = 4   // for a request whose key keeps getting slots or tokens back
 	noKey          = "-" // shared by all without one: the limit could not count them otherwise
 	// The reason of a refusal by the node's ceiling: this server is full, not the visitor's quota.
 	serverBusy = "server_busy"
@@ -240,7 +240,7 @@ func sinceAdmission(asked time.Time, decisions brigade.Decisions) time.Duration 
 }
 
 // acquire goes on if the visitor leaves, because only a strict quota could take back what it has counted. It asks again after
-// `no_slot` if a settlement for that key was under way.
+// `no_slot` or `empty` if a settlement for that key was under way.
 func (g *gate) acquire(visit context.Context, parts []brigade.Part, arrival *brigade.Arrival) (brigade.Decisions, error) {
 	if err := visit.Err(); err != nil {
 		return brigade.Decisions{}, err
@@ -259,8 +259,8 @@ func (g *gate) acquire(visit context.Context, parts []brigade.Part, arrival *bri
 		asked, isFreed := time.Now(), false
 		decisions, err := acquire(ctx, parts, arrival)
 		for _, part := range parts {
-			isFull := decisions.Reason == "no_slot" && decisions.RefusedBy == part.Limit
-			isFreed = isFreed || isFull && asks < asksMax && g.freeing.hasFreed(part, asked, ends)
+			refuses := decisions.Decided && decisions.RefusedBy == part.Limit
+			isFreed = isFreed || refuses && asks < asksMax && g.freeing.hasFreed(part, decisions.Reason, asked, ends)
 		}
 		if !isFreed {
 			return decisions, err

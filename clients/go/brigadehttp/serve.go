@@ -52,8 +52,9 @@ func (g *gate) serve(parts []brigade.Part, running []*brigade.Running, next http
 				continue
 			}
 			settled := one.End(outcome)
-			if one != nil && parts[i].Key != "" {
-				g.freeing.note(parts[i], settled)
+			refunds := parts[i].Reserve || isRefused || hasFailed || costs.isTold[i].Load()
+			if parts[i].Key != "" && (one.IsMetered() || one != nil && refunds) {
+				g.freeing.note(parts[i], refunds, settled)
 			}
 			if g.Serverless {
 				defer func() { <-settled }() // once all have begun
