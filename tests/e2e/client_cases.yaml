@@ -3,7 +3,7 @@
 # One call with a new key meets a fault of faulty_relay.py, or is cancelled while its answer is late. It costs 100 of 1,000 tokens.
 # `with` has more arguments of the call, and `answer` what it must return, by default no decision.
 # With `fallback`, the client prefers one node, and has the others as its fallback. `undecided` is the client's option.
-# `settle` is the real cost, which the caller tells after the fault has passed, or with `given_back` once all tokens are back.
+# `settle` is the real cost, which the caller tells after the fault has passed.
 # `left` names the limits that it asks, and the tokens that each must have in the end. "" stands for a throttle.
 faults:
   # A request that may have arrived is not sent again.
@@ -29,29 +29,23 @@ faults:
   - {fault: uncertain, with: {id: order 2}, answer: {decided: true, remaining: 900}, left: {once-strict: 900}}
   - {fault: lost, with: {id: order 4}, answer: {decided: true, repeated: true}, left: {once-bill: 900}}
   - {fault: late, with: {id: order 5, reserve: true}, settle: 30, answer: {admitted: true}, left: {once-bill: 970}}
-  # A program that says it serves undecided calls is billed once for each, wherever its request got to.
-  - {fault: late, undecided: admit, left: {once-bill: 900}}
-  - {fault: stalled, undecided: admit, left: {once-bill: 900}}
-  - {fault: lost, undecided: admit, left: {once-bill: 900}}
-  - {fault: uncertain, undecided: admit, left: {once-bill: 900}}
-  - {fault: dropped, undecided: admit, left: {once-bill: 900}}
+  # An undecided call is admitted, and is billed once, wherever its request got to.
+  - {fault: late, left: {once-bill: 900}}
+  - {fault: stalled, left: {once-bill: 900}}
+  - {fault: lost, left: {once-bill: 900}}
+  - {fault: uncertain, left: {once-bill: 900}}
+  - {fault: dropped, left: {once-bill: 900}}
   - {fault: dropped, undecided: admit, left: {once-slow: 1000, once-bill: 900}}
-  - {fault: unavailable, undecided: admit, left: {once-bill: 900, once-quota: 900}}
+  - {fault: unavailable, left: {once-bill: 900, once-quota: 900}}
   - {fault: dropped, with: {charge: true}, left: {once-bill: 900}}
   - {fault: dropped, undecided: refuse, with: {charge: true}, left: {once-bill: 900}}
   # It counts with the cost that is settled, or else with its estimate.
-  - {fault: late, undecided: admit, with: {reserve: true}, settle: 30, left: {once-slots: 970, once-bill: 970}}
-  - {fault: late, undecided: admit, with: {reserve: true}, left: {once-quota: 900}}
-  - {fault: late, undecided: admit, left: {once-slots: 900}}
-  # Any other program may ask again, so nothing is reported for it.
-  - {fault: dropped, left: {once-bill: 1000}}
-  - {fault: dropped, with: {reserve: true}, left: {once-bill: 1000}}
-  - {fault: unavailable, left: {once-bill: 1000, once-quota: 1000}}
-  - {fault: lost, left: {once-bill: 900}}
-  # Its settlement shows that it has served the call, also after the reservation was given back.
+  - {fault: late, with: {reserve: true}, settle: 30, left: {once-slots: 970, once-bill: 970}}
+  - {fault: late, with: {reserve: true}, left: {once-quota: 900}}
+  - {fault: late, left: {once-slots: 900}}
+  - {fault: stalled, left: {once-slots: 900}}
   - {fault: late, with: {reserve: true}, settle: 30, left: {once-bill: 970}}
   - {fault: late, with: {reserve: true}, settle: 30, left: {once-quota: 970}}
-  - {fault: late, with: {reserve: true}, given_back: true, settle: 30, left: {once-bill: 970, once-quota: 970}}
   - {fault: lost, with: {reserve: true}, settle: 30, left: {once-bill: 970}}
   - {fault: lost, with: {reserve: true}, settle: 130, left: {once-bill: 870}}
   - {fault: dropped, with: {reserve: true}, settle: 30, left: {once-bill: 970}}
@@ -66,10 +60,6 @@ faults:
   - {fault: late, undecided: refuse, with: {reserve: true}, left: {once-quota: 1000}}
   - {fault: cancelled, answer: {cancelled: true}, left: {once-bill: 1000}}
   # A slot or reservation that nobody heard of is given back.
-  - {fault: late, left: {once-slots: 1000}}
-  - {fault: stalled, left: {once-slots: 1000}}
-  - {fault: late, with: {reserve: true}, left: {once-quota: 1000}}
-  - {fault: late, left: {once-slots: 1000, once-strict: 900}}
   - {fault: late, undecided: refuse, left: {once-slots: 1000}}
   - {fault: stalled, undecided: refuse, left: {once-slots: 1000}}
   - {fault: lost, left: {once-slots: 1000}}
@@ -125,7 +115,9 @@ outages:
     - [{limit: api, key: ann, cost: 2}, {admitted: true, source: client, remaining: 1}]
     - [{limit: api, key: ann, cost: 2}, {admitted: false, source: client, remaining: 1, reason: empty}]
     - [{limit: api, key: ann, wait_ms: 50}, {admitted: true, source: client, remaining: 0}]
+    - [{limit: api, key: ann, cost: 0}, {admitted: true, source: client}]
     - [{limit: api, key: ann, charge: true}, {source: none}]
+    - [{limit: api, key: ann, cost: 0}, {admitted: false, remaining: 0, reason: empty, retry_after_ms: 5000}]  # it is in debt
     - [{limit: api, key: bob, cost: 4}, {admitted: false, reason: too_costly, retry_after_ms: -2}]
     - [{limit: api, key: bob}, {admitted: true, remaining: 2}]
     - [{limit: other, key: ann}, {admitted: true, source: none}]
@@ -179,12 +171,13 @@ wrong pauses:
   - [{limit: pause-whole, key: any}, KEY]
   - [{limit: pause-never}, max_pause]
 
-# A visit to a shop of billing_shops/, whose middleware reserves 100 of one quota, and takes 1 of another whatever happens.
-# `billed` is what the first must count. The acquire may meet a `fault`, and a visitor who `leaves` hangs up after the first byte.
+# A visit to a shop of billing_shops/, whose middleware reserves 100 of one quota, and takes 1 of another.
+# `billed` is what the first must count, and `fixed` the second, by default 1. The acquire may meet a `fault`, and a visitor who `leaves` hangs up after the first byte.
 visits:
   - {path: "/answer?status=200&used=30", billed: 30}
   - {path: "/answer?status=200", billed: 100}
-  - {path: "/answer?status=500", billed: 100}
+  - {path: "/answer?status=500", billed: 0, fixed: 0}
+  - {path: "/answer?status=503&used=30", billed: 30, fixed: 0}
   - {path: "/answer?status=422&used=30", billed: 30}
   - {path: "/answer?status=422", billed: 0}
   - {path: "/answer?status=307", billed: 0}
@@ -196,6 +189,7 @@ visits:
   - {path: "/answer?status=200&used=30", fault: dropped, billed: 30}
   - {path: "/answer?status=200&used=30", fault: rejected, billed: 30}
   - {path: /nosuch, fault: lost, billed: 0}
+  - {path: "/answer?status=500", fault: lost, billed: 0, fixed: 0}
   - {path: /stream, leaves: true, fault: late, billed: 30}
 
 # A visit to a shop with a limit that wants reports. Its node must get one of these `outcomes`, once. A ceiling gets `first_byte` instead.

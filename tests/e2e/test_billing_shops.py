@@ -128,8 +128,8 @@ def test_a_visit_is_billed_what_it_used(shop, node, case):
         visit(port, key, case["path"], case.get("leaves"))
         return (not fault or fault.release()) and key
 
-    key = until(struck, "the visit meets its fault")
-    until(lambda: [billed(node, limit, key) for limit in ("shop-fixed", "shop-used")] == [1, case["billed"]], "the bill is right")
+    key, bills = until(struck, "the visit meets its fault"), [case.get("fixed", 1), case["billed"]]
+    until(lambda: [billed(node, limit, key) for limit in ("shop-fixed", "shop-used")] == bills, "the bill is right")
     until(lambda: would_admit(node, "shop-busy", key), "the slot is free")
 
 

@@ -107,8 +107,6 @@ def test_a_call_that_meets_a_fault(client, relays, nodes, case):
 
     key, answer = until(struck, "the request is decided")
     assert answer.items() >= (case.get("answer") or {"decided": False}).items()
-    if case.get("given_back"):
-        until(lambda: all(left(nodes[0], limit, key) == BURST for limit in limits), "the reservations are given back")
     if "settle" in case:
         client.do("settle", cost=case["settle"])
     for step in ("counts", "close"):  # closing sends whatever the client still has to tell
@@ -124,7 +122,7 @@ def opened(client, relays, timeout_ms=PATIENT_MS, **options):
 
 
 @pytest.mark.parametrize("undecided", ["admit", "refuse", None])
-def test_a_call_is_withdrawn_unless_it_is_known_to_be_served(client, relays, undecided):
+def test_a_call_is_withdrawn_unless_it_is_admitted(client, relays, undecided):
     def struck():
         key = opened(client, relays, IMPATIENT_MS, **({"undecided": undecided} if undecided else {}))
         if call(client, "once-bill", key)["decided"]:  # the client now knows that the limit has no slots
@@ -134,7 +132,7 @@ def test_a_call_is_withdrawn_unless_it_is_known_to_be_served(client, relays, und
         return None
 
     fault = until(struck, "the request is sent")
-    if undecided != "admit":
+    if undecided == "refuse":
         until(fault.is_withdrawn, "the client ends its sending side")
     else:
         until(lambda: any(b"BRIGADE.USED" in command for command in relays.commands), "the client stops waiting")
@@ -142,7 +140,7 @@ def test_a_call_is_withdrawn_unless_it_is_known_to_be_served(client, relays, und
     fault.release()
 
 
-def test_the_scope_of_a_call_shows_that_it_is_served(client, relays, nodes):
+def test_the_scope_of_an_undecided_call_is_billed(client, relays, nodes):
     def is_kept():
         """Repeats if a busy machine kept the request from its fault, or the scope from beginning in time."""
         key = opened(client, relays, IMPATIENT_MS)
@@ -160,8 +158,8 @@ def test_the_scope_of_a_call_shows_that_it_is_served(client, relays, nodes):
     until(lambda: left(nodes[0], "once-bill", key) == BURST - COST, "the call is billed")
 
 
-def test_a_program_that_asks_again_is_billed_once(client, relays, nodes):
-    key, relays.is_down = opened(client, relays), True
+def test_a_program_that_fails_closed_and_asks_again_is_billed_once(client, relays, nodes):
+    key, relays.is_down = opened(client, relays, undecided="refuse"), True
     client.do("each", limit="once-bill", keys=[key] * 20)
     relays.is_down = False
     assert call(client, "once-bill", key)["decided"]
@@ -202,21 +200,12 @@ def test_settlements_and_reports_outlast_an_outage(client, relays, nodes):
     assert client.do("counts")["unsettled"] == 0
 
 
-@pytest.mark.parametrize("is_queued", [False, True])
-def test_a_reservation_that_has_ended_with_its_node_is_no_drop(client, is_queued):
-    with (cluster(1, "--shards", "1", limits="limits: [{name: pace, per: key, rate: 1000/s}]") as (node,),
-          contextlib.closing(Relays([node.redis])) as relays):
-        key = opened(client, relays)
-        until(lambda: call(client, "pace", key, reserve=True).get("reservation"), "a reservation")
-        node.end()
-        node.start()
-        node.await_ready()
-        relays.is_down = is_queued
-        assert not client.do("settle", cost=30)["settled"]
-        relays.is_down = False
-        until(lambda: any(b"no such reservation" in one.answer for one in relays.exchanges), "the node does not know it")
-        client.do("close")
-        assert client.do("counts")["unsettled"] == 0
+def test_a_settlement_that_does_not_take_effect_is_counted(client, relays, nodes):
+    key = opened(client, relays)
+    reservation = call(client, "once-bill", key, reserve=True)["reservation"]
+    assert ask(nodes[0], {"reservation": reservation, "cost": 10}, "/v1/settle")[0] == 200
+    assert not client.do("settle", cost=30)["settled"]
+    assert client.do("counts")["unsettled"] == 1
 
 
 def test_what_a_closed_client_could_not_tell_is_counted(client, relays):

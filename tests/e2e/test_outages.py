@@ -29,9 +29,10 @@ def test_calls_that_no_node_decides(client: Driver, name: str) -> None:
 
 
 def test_a_local_rate_refills(client: Driver) -> None:
+    """A refusal waits for 5 s at most, since the nodes may be back by then."""
     client.do("open", nodes=NOWHERE, local_rates={"slow": "2/10h", "quick": "1/200ms"})
     waits = [client.do("acquire", limit="slow")["retry_after_ms"] for _ in range(3)]
-    assert waits[:2] == [-1, -1] and -1 <= 5 * 3600_000 - waits[2] < PATIENT_MS
+    assert waits == [-1, -1, 5000]
     for admitted in (True, False, True):
         until(lambda admitted=admitted: client.do("acquire", limit="quick")["admitted"] == admitted, "the bucket empties and refills")
 
@@ -47,10 +48,11 @@ def test_a_local_rate_forgets_the_key_that_was_asked_longest_ago(client: Driver)
 
 
 def test_a_local_rate_has_the_units_of_the_limits_file(client: Driver) -> None:
+    """The last call costs what refills in 4 s."""
     for rate, burst, seconds in CASES["local rates"]:
         client.do("open", nodes=NOWHERE, local_rates={"api": rate})
-        waits = [client.do("acquire", limit="api", cost=cost)["retry_after_ms"] for cost in (burst + 1, burst, burst)]
-        assert waits[:2] == [-2, -1] and 0.5 < waits[2] / (1000 * seconds) <= 1.001, (rate, waits)
+        waits = [client.do("acquire", limit="api", cost=cost)["retry_after_ms"] for cost in (burst + 1, burst, 4 * burst / seconds)]
+        assert waits[:2] == [-2, -1] and 1000 < waits[2] <= 4100, (rate, waits)
 
 
 def test_a_wrong_local_rate_is_an_error(client: Driver) -> None:

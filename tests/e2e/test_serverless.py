@@ -89,7 +89,7 @@ def test_nor_can_a_redirect_or_an_error(folder: pathlib.Path, node: Node, shared
 @pytest.mark.parametrize("folder", SERVLETS, indirect=True)
 def test_nor_can_an_asynchronous_timeout(folder: pathlib.Path, node: Node, shared_nodes: list[Node]) -> None:
     with open_shop(folder, shared_nodes, int(1000 * PATIENCE), AWS_LAMBDA_FUNCTION_NAME="shop") as shop:
-        for path, status, used in (("/async/forgotten", 500, 100), ("/async/rescued", 200, 30)):
+        for path, status, used in (("/async/forgotten", 500, 0), ("/async/rescued", 200, 30)):
             key, before = next(KEYS), settled(shop[1])
             with slowly(shop[1].settles):
                 assert exchange(shop, "GET", path, {"X-Api-Key": key})[1].status == status and settled(shop[1]) >= before + 2, path

@@ -35,12 +35,13 @@ class Call:
     told: int | None = None
 
     def owes(self, limit):
-        """A reserved cost that the handler has not told is the estimate, or nothing if it has rejected the request."""
+        """A cost that the handler has not told is nothing after a 500, and a reserved one also after a 4xx. Otherwise it is the estimate."""
         if self.served is None or f"/{limit}-" not in self.route:
             return 0
+        untold = 0 if has_failed(self.query) else self.query["cost"]
         if f"/{limit}-fixed" in self.route:
-            return self.query["cost"]
-        return self.told if self.told is not None else 0 if self.query["end"] == "reject" else self.query["cost"]
+            return untold
+        return self.told if self.told is not None else 0 if self.query["end"] == "reject" else untold
 
 
 @dataclasses.dataclass
@@ -52,13 +53,19 @@ class Customer:
     calls: list
 
 
+def has_failed(query):
+    """Whether the response is a 500. A stream throws after its 200."""
+    return query["end"] == "throw" and not query["words"]
+
+
 def draw_call(rng, key, number, route, due):
     words, end = rng.choice((0, 0, 3, 6)), rng.choice(("ok", "ok", "ok", "ok", "throw", "reject"))
     query = {"call": f"{key}.{number}", "key": key, "cost": rng.randrange(200, 900), "ms": rng.choice((0, 20, 100, 300)),
              "words": 0 if end == "reject" else words, "end": end}
     if end != "reject" and rng.random() < 0.9:
         query["used"] = rng.choice((0, *rng.sample(range(1, 1100), 9))) // max(words, 1)
-    return Call(route, query, due, rng.choice((0.002, 0.05, 0.2, 0.5)) if rng.random() < 0.2 else None)
+    leaves = rng.random() < 0.2 and not has_failed(query)  # a framework may cancel the handler before it throws
+    return Call(route, query, due, rng.choice((0.002, 0.05, 0.2, 0.5)) if leaves else None)
 
 
 def draw_customers(rng):
