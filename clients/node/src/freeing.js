@@ -1,5 +1,5 @@
 'use strict';
-// Tells a middleware which keys are about to get a slot back: a customer's next request can overtake the settlement of its last.
+// Tells a middleware which keys are about to get a slot or reserved tokens back: a customer's next request can overtake the settlement of its last.
 const {setTimeout: sleep} = require('node:timers/promises');
 
 const BUCKETS_MAX = 4096; // beyond this many, all are forgotten
@@ -16,7 +16,9 @@ class Freeing {
    * @param {Promise<unknown>} settlement
    */
   async note(wanted, settlement) {
-    const bucket = this.#of(wanted);
+    const name = nameOf(wanted);
+    if (!this.#buckets.has(name) && this.#buckets.size >= BUCKETS_MAX) this.#buckets.clear();
+    const bucket = this.#buckets.getOrInsert(name, {underWay: 0, freedAt: -Infinity});
     bucket.underWay++;
     await settlement;
     bucket.underWay--;
@@ -30,17 +32,17 @@ class Freeing {
    * @param {number} ends
    */
   async hasFreed(wanted, asked, ends) {
-    const bucket = this.#of(wanted);
+    const bucket = this.#buckets.get(nameOf(wanted));
+    if (!bucket) return false;
     while (bucket.freedAt < asked && bucket.underWay > 0 && performance.now() < ends) await sleep(1);
     return bucket.freedAt >= asked && performance.now() < ends;
   }
-
-  /** @param {Wanted} wanted */
-  #of({limit, key = ''}) {
-    const name = `${limit} ${String(key).slice(0, KEPT_LENGTH)}`;
-    if (!this.#buckets.has(name) && this.#buckets.size >= BUCKETS_MAX) this.#buckets.clear();
-    return this.#buckets.getOrInsert(name, {underWay: 0, freedAt: -Infinity});
-  }
 }
 
-module.exports = {Freeing};
+/** @param {Wanted} wanted */
+function nameOf({limit, key = ''}) {
+  return `${limit} ${String(key).slice(0, KEPT_LENGTH)}`;
+}
+
+// One for the process, since a customer's next request may pass another middleware.
+exports.freeing = new Freeing();

@@ -4,7 +4,7 @@ const {ARRIVAL, arrivalOf, routeOf, waitOf} = require('./arrivals');
 const {BUSY} = require('./calls');
 const {RequestError} = require('./client');
 const {isSkipped} = require('./exemptions');
-const {Freeing} = require('./freeing');
+const {freeing} = require('./freeing');
 const {gatedRequests} = require('./gated_requests');
 const {forbidsKey, keyWord} = require('./keys');
 const {LimitHeaders} = require('./limit_headers');
@@ -29,7 +29,7 @@ const {RareWarning, Warnings} = require('./warnings');
 const COST_MAX = 1e12;
 const KEYS_MAX = 200 * 1024; // bytes of all keys, so that they fit into one command
 const PRIORITY_MAX = 128;
-const ASKS_MAX = 4; // for a request whose key keeps getting slots back
+const ASKS_MAX = 4; // for a request whose key keeps getting slots or tokens back
 const NAME_SHOWN = 64; // characters of a limit's name in a node's NOPERM
 /** @type {Decisions} */
 const NEVER = {decided: true, admitted: false, retryAfterMs: -2, refusedBy: null, reason: null, results: [], headers: {}};
@@ -50,7 +50,6 @@ class Gate {
   /** @type {Set<string>} limits that were asked without a key */
   #keyless = new Set();
   #names;
-  #freeing = new Freeing();
   #quotas = new Quotas();
   #preflights;
   #warnings;
@@ -191,7 +190,7 @@ class Gate {
           renewals[i]?.end();
           const cost = isRefusedLater(raw) ? Promise.resolve(0) : this.#used(counting[i], request, response, raw.statusCode);
           const settlement = cost.then((used) => end?.(outcome, used));
-          if (wanted[i].key && decisions.results[i].reservation) this.#freeing.note(wanted[i], settlement);
+          if (wanted[i].key && decisions.results[i].reservation) freeing.note(wanted[i], settlement);
           await settlement;
         },
       }));
@@ -213,7 +212,7 @@ class Gate {
   }
 
   /**
-   * Asks again after `no_slot` if a settlement for that key was under way.
+   * Asks again after `no_slot` or `empty` if a settlement for that key was under way.
    * @param {Wanted} wanted
    */
   async #decide(wanted) {
@@ -221,8 +220,8 @@ class Gate {
     for (let asks = 1; ; asks++) {
       const asked = performance.now();
       const decisions = await this.#acquire(wanted);
-      const full = decisions.reason === 'no_slot' && asks < ASKS_MAX && wanted.find(({limit}) => limit === decisions.refusedBy);
-      if (!full || !(await this.#freeing.hasFreed(full, asked, ends))) return decisions;
+      const full = (decisions.reason === 'no_slot' || decisions.reason === 'empty') && asks < ASKS_MAX && wanted.find(({limit}) => limit === decisions.refusedBy);
+      if (!full || !(await freeing.hasFreed(full, asked, ends))) return decisions;
     }
   }
 

@@ -3,7 +3,7 @@
 const assert = require('node:assert/strict');
 const {test} = require('node:test');
 const {newClient} = require('../adapter_tests/support');
-const {PATIENT, left, relayed, until} = require('./support');
+const {FRAMEWORKS, PATIENT, left, relayed, site, statuses, until} = require('./support');
 
 for (const isQueued of [false, true]) {
   test(`a settlement without effect is counted, and logged once a minute, queued ${isQueued}`, PATIENT, async (t) => {
@@ -30,3 +30,20 @@ test('a conflict that an earlier attempt explains is not counted', PATIENT, asyn
   await client.close();
   assert.deepEqual([await left(t, 'bill'), relay.named('SETTLE').length, client.counts.unsettled], [98, 4, 0]);
 });
+
+for (const framework of FRAMEWORKS) {
+  test(`${framework}: a request that overtakes the settlement of the last is not refused`, PATIENT, async (t) => {
+    const {client, relay} = await relayed(t);
+    const limits = [{name: 'bill', key: () => t.name, cost: 60, used: () => 2}];
+    const [first, second] = await Promise.all([1, 2].map(() => site(t, framework, {client, limits}, (request, response) => response.send('hello'))));
+    const [refusal, acquireAll] = [Promise.withResolvers(), client.acquireAll.bind(client)];
+    t.mock.method(client, 'acquireAll', async (requests) => {
+      const decisions = await acquireAll(requests);
+      if (decisions.reason === 'empty') refusal.resolve();
+      return decisions;
+    });
+    relay.meddle = ([name]) => name === 'BRIGADE.SETTLE' && refusal.promise;
+    assert.deepEqual([...await statuses(first, 1), ...await statuses(second, 1)], [200, 200]);
+    await until(t, async () => await left(t, 'bill') === 96);
+  });
+}
