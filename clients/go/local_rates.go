@@ -15,7 +15,7 @@ const (
 	localBucketsMax = 10_000 // keys of one limit that have a bucket, and as many that have terms of their own
 	localKeyMax     = 128    // bytes of a key that is stored as it is
 	localSource     = "client"
-	rounding        = 1e-9 // tokens that sums of fractions may lose
+	localWaitMaxMs  = 5000 // that a refusal tells, since the nodes may be back by then
 )
 
 var (
@@ -95,20 +95,19 @@ type localRates struct {
 	byLimit map[string]*localRate
 }
 
-type terms struct{ size, perSecond float64 }
-
 type localRate struct {
 	share   float64       // of the limit's terms; 0: the program has named a rate
 	usual   terms         // without a size until the nodes have told what a share is of
 	ofLimit terms         // this and those of the keys are as the nodes have told them
 	ofKeys  latest[terms] // only those that differ
+	traits  traits        // if the limit is blocked, ofLimit is the smallest terms of its keys
 	buckets latest[*localBucket]
 }
 
-type localBucket struct {
-	terms
-	tokens   float64
-	filledAt time.Time
+// localTake is what an undecided call has taken from a local rate.
+type localTake struct {
+	bucket *localBucket // nil: nothing, or it is settled
+	ends   float64      // of its entry in a sliding window
 }
 
 // bucket returns the key's, filled until now. It has the key's own terms, scaled as the local rate is to the limit's.
@@ -118,14 +117,26 @@ func (r *localRate) bucket(key string, now time.Time) *localBucket {
 		own = entry.Value.(keyed[terms]).value
 	}
 	b, found := r.buckets.remove(key)
-	if !found {
-		b = &localBucket{tokens: math.Inf(1), filledAt: now}
+	if slides := r.traits.kind == "sliding"; !found || b.slides != slides {
+		b = &localBucket{madeAt: now, slides: slides}
 	}
 	r.buckets.add(key, b)
 	b.terms = terms{math.Max(1, r.usual.size*(own.size/r.ofLimit.size)), r.usual.perSecond * (own.perSecond / r.ofLimit.perSecond)}
-	passed := max(0, now.Sub(b.filledAt))
-	b.tokens, b.filledAt = math.Min(b.size, b.tokens+passed.Seconds()*b.perSecond), b.filledAt.Add(passed)
+	b.advance(now)
 	return b
+}
+
+// learn takes what the nodes have told for one key.
+func (r *localRate) learn(key string, own, ofLimit terms, told traits) {
+	if told.isBlocked && r.traits.isBlocked {
+		ofLimit = terms{min(own.size, r.ofLimit.size), min(own.perSecond, r.ofLimit.perSecond)}
+	}
+	if r.ofLimit, r.traits = ofLimit, told; r.share > 0 {
+		r.usual = terms{r.share * ofLimit.size, r.share * ofLimit.perSecond}
+	}
+	if r.ofKeys.remove(key); own != ofLimit || told.isBlocked {
+		r.ofKeys.add(key, own)
+	}
 }
 
 // of needs the mutex.
@@ -172,12 +183,7 @@ func (l *localRates) learn(parts []taking, answer []any) {
 		for j := range told {
 			told[j], _ = strconv.ParseFloat(fields[9].([]any)[j].(string), 64)
 		}
-		if rate.ofLimit = (terms{told[2], told[3]}); rate.share > 0 {
-			rate.usual = terms{rate.share * told[2], rate.share * told[3]}
-		}
-		if rate.ofKeys.remove(key); (terms{told[0], told[1]}) != rate.ofLimit {
-			rate.ofKeys.add(key, terms{told[0], told[1]})
-		}
+		rate.learn(key, terms{told[0], told[1]}, terms{told[2], told[3]}, traitsOf(fields))
 	}
 }
 
@@ -193,35 +199,72 @@ func (l *localRates) reset(limit, key string) {
 func (l *localRates) take(parts []taking, now time.Time) Decisions {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	all, left := undecidedAll(true, len(parts)), map[*localBucket]float64{}
-	var refusal Decisions
+	all, wanted := undecidedAll(true, len(parts)), map[*localBucket]float64{}
+	refusal, longest := Decisions{}, -1.0
 	for i, part := range parts {
 		rate := l.of(part.limit)
 		if rate == nil || rate.usual.size == 0 {
 			continue
 		}
-		b := rate.bucket(part.key, now)
-		if _, isNamedTwice := left[b]; !isNamedTwice {
-			left[b] = b.tokens
-		}
-		cost, _ := strconv.ParseFloat(part.cost, 64)
-		left[b] -= cost
-		one := Decision{Remaining: int(b.tokens + rounding), RetryAfterMs: -2, ResetAfterMs: -1, Source: localSource, Reason: "too_costly"}
-		if cost >= 0 && left[b] >= -rounding {
-			all.Results[i].Source, all.Results[i].Remaining = localSource, int(left[b]+rounding)
+		b, cost := rate.bucket(part.key, now), tokensOf(part.cost)
+		wanted[b] += cost // a bucket may be named twice
+		left := b.left() - wanted[b]
+		one := Decision{Remaining: int(max(0, b.left()+rounding)), RetryAfterMs: -2, ResetAfterMs: -1, Source: localSource, Reason: "too_costly"}
+		if cost >= 0 && left >= -rounding {
+			all.Results[i].Source, all.Results[i].Remaining = localSource, int(left+rounding)
+			all.Results[i].admission = &admission{local: localTake{bucket: b}}
 			continue
-		} else if cost >= 0 && cost <= b.size+rounding {
-			one.Reason, one.RetryAfterMs = "empty", int(math.Ceil(-1000*left[b]/b.perSecond))
 		}
-		if uint(one.RetryAfterMs) > uint(refusal.RetryAfterMs) { // -2 is the longest
+		wait := math.Inf(1)
+		if cost >= 0 && cost <= b.size+rounding {
+			wait = b.secondsFor(-left)
+			one.Reason, one.RetryAfterMs = "empty", int(min(math.Ceil(1000*wait), localWaitMaxMs))
+		}
+		if wait > longest {
+			longest = wait
 			refusal = Decisions{RetryAfterMs: one.RetryAfterMs, RefusedBy: part.limit, Reason: one.Reason, Results: []Decision{one}}
 		}
 	}
 	if refusal.Results != nil {
 		return refusal
 	}
-	for b, tokens := range left {
-		b.tokens = tokens
+	for i, one := range all.Results {
+		if a := one.admission; a != nil {
+			a.local.ends = a.local.bucket.take(tokensOf(parts[i].cost))
+		}
 	}
 	return all
+}
+
+// charge takes tokens that were used already.
+func (l *localRates) charge(part taking, now time.Time) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	if rate, cost := l.of(part.limit), tokensOf(part.cost); rate != nil && rate.usual.size > 0 && cost > 0 {
+		rate.bucket(part.key, now).take(cost)
+	}
+}
+
+// settle follows the real cost of a call, once. One that has reserved nothing can only be taken back in full.
+func (l *localRates) settle(a *admission, cost string, now time.Time) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	taken, used := a.local, tokensOf(cost)
+	if a.local.bucket = nil; taken.bucket == nil || !(used == 0 || used > 0 && a.reserve) {
+		return
+	}
+	rate, excess := l.of(a.limit), used-tokensOf(a.cost)
+	if b := rate.bucket(a.key, now); excess > 0 && !rate.traits.freeOverdraft {
+		b.take(excess)
+	} else if excess < 0 && b == taken.bucket { // otherwise the key was reset or forgotten meanwhile
+		b.giveBack(-excess, taken.ends)
+	}
+}
+
+// tokensOf reads a command's cost. It returns NaN for none.
+func tokensOf(cost string) float64 {
+	if tokens, err := strconv.ParseFloat(cost, 64); err == nil {
+		return tokens
+	}
+	return math.NaN()
 }

@@ -26,7 +26,13 @@ func (c *Client) acquireForMiddleware(ctx context.Context, parts []Part, arrival
 	}
 	asked := c.commandFor(sent, wanted, 0)
 	asked.arrival, asked.needsTraits = arrival, true
-	return c.acquireAll(ctx, asked)
+	decisions, err := c.acquireAll(ctx, asked)
+	for i, one := range decisions.Results {
+		if !decisions.Decided && one.admission != nil && !wanted[i].reserve && !wanted[i].refundable {
+			one.admission.local = localTake{} // a local rate refunds no more than the nodes would
+		}
+	}
+	return decisions, err
 }
 
 // allowRefund lets a settlement take back a refundable part that a strict quota has admitted without a reservation.

@@ -112,6 +112,9 @@ func (r *Running) End(outcome Outcome) <-chan struct{} {
 	}
 	r.FirstByte(outcome)
 	cost := r.finalCost()
+	if a := r.decision.admission; a.call != "" && r.used.Load() == nil && r.client.limits.of(r.limit).kind != "quota" {
+		r.client.local.settle(a, a.cost, time.Now()) // any other local rate counts a failed request
+	}
 	if r.decision.Reservation == "" {
 		if r.release(cost, outcome); r.decision.WantsReport {
 			r.report(outcome)

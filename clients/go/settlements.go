@@ -20,6 +20,7 @@ type Settlement struct {
 type admission struct {
 	taking
 	call    string      // names an undecided call in the backlog
+	local   localTake   // the mutex of the local rates guards it
 	attempt *attempt    // that a strict quota has admitted without a reservation; a report can take it back
 	index   int         // of its part there
 	isEnded atomic.Bool // the client has settled it, or has counted it as lost
@@ -56,6 +57,7 @@ func (c *Client) settle(ctx context.Context, decision Decision, cost string, out
 		if outcome == "" {
 			outcome = OK
 		}
+		c.local.settle(a, cost, time.Now())
 		c.courier.change(func(b *backlog, now time.Time) { b.end(a.call, cost, outcome, now) })
 	}
 	if a.attempt != nil && cost == "0" && !a.isEnded.Swap(true) {

@@ -77,6 +77,8 @@ func (c *Client) answerAlone(asked *command, begun time.Time) Decisions {
 		all = *asked.waiter.local
 	} else if c.serves(asked) && !asked.isCharge() && len(asked.parts) > 0 {
 		all = c.local.take(asked.parts, time.Now())
+	} else if asked.isCharge() {
+		c.local.charge(asked.parts[0], time.Now())
 	}
 	fate := map[bool]string{true: "admitted", false: "refused"}[all.Admitted]
 	if all.Results[0].Source == localSource {
@@ -86,7 +88,8 @@ func (c *Client) answerAlone(asked *command, begun time.Time) Decisions {
 		c.warning.say(false, "no node decided, so calls are %s: %s", fate, troubles(c.nodes))
 	}
 	for i, call := range c.giveUp(asked, begun, all.Admitted && asked.parts != nil || asked.isCharge()) {
-		all.Results[i].admission = &admission{taking: asked.parts[i], call: call}
+		a := all.Results[i].admitted()
+		a.taking, a.call, all.Results[i].admission = asked.parts[i], call, a
 	}
 	return all
 }
