@@ -100,7 +100,7 @@ final class Asking<T> {
         boolean namesSlot = command.effect().once() && !OwnAnswers.isCharge(parts); // any limit may have got slots
         Attempt attempt = parts.isEmpty() ? null
                 : new Attempt(parts, now(), namesSlot, command.effect().arrival())
-                        .served(cluster.own().surelyServes(command.effect())).refundable(command.effect().refundable());
+                        .served(cluster.own().serves(parts, command.effect().undecided())).refundable(command.effect().refundable());
         long waiting = waits() ? Math.max(0, ends - Math.max(now() + command.timeout(), WARM)) : 0;
         Turn turn = new Turn(node, attempt, (ends - now() - waiting) / (hasNext() ? 2 : 1));
         (waits() ? exchange(turn, Math.max(turn.patience(), Math.min(waiting / 4, Channel.WATCHING))) : send(turn)
@@ -361,8 +361,7 @@ final class Asking<T> {
             return own;
         }
         if (undecided == null) {
-            undecided = cluster.unsent(parts, waits() ? now() : begun).served(cluster.own().surelyServes(command.effect()))
-                    .refundable(command.effect().refundable());
+            undecided = cluster.unsent(parts, waits() ? now() : begun).refundable(command.effect().refundable());
         }
         return cluster.serve(undecided, own.results());
     }

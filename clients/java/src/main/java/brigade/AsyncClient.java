@@ -178,7 +178,7 @@ public final class AsyncClient implements AutoCloseable {
         if (!own.admitted() || parts.isEmpty()) {
             return Decisions.of(own.refusedBy(), own.results().get(0));
         }
-        return cluster.serve(cluster.unsent(parts, Background.now()).served(true), own.results());
+        return cluster.serve(cluster.unsent(parts, Background.now()), own.results());
     }
 
     public Options options() {

@@ -59,7 +59,7 @@ final class Attempt {
         return namesSlot;
     }
 
-    /** Whether the program goes on with the call if no node decides, and the client knows it. */
+    /** Whether the program goes on with the call if no node decides. A local refusal or a cancellation ends that. */
     boolean isServed() {
         return isServed;
     }

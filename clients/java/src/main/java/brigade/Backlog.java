@@ -36,11 +36,6 @@ final class Backlog {
         return jobs.isEmpty();
     }
 
-    /** Whether it has nothing to tell, unless a program claims a call. */
-    boolean isIdle() {
-        return jobs.values().stream().allMatch(Job::isUnclaimed);
-    }
-
     /** Why jobs were given up since the last call. */
     List<String> takeDropped() {
         List<String> reasons = List.copyOf(dropped);
@@ -52,15 +47,15 @@ final class Backlog {
         add(new Job(words, now), now);
     }
 
-    /** A second call for an attempt replaces the first. Unless the attempt is served, only hold and end make its calls count. */
-    void giveUp(Attempt attempt, long now, boolean served) {
-        attempt.setCalls(IntStream.range(0, attempt.parts().size()).mapToObj(index -> new Job(attempt, index, now, served)).toList());
-        attempt.calls().forEach(call -> addCall(call, now));
+    /** A second call for an attempt replaces the first. */
+    void giveUp(Attempt attempt, long now) {
+        attempt.setCalls(IntStream.range(0, attempt.parts().size()).mapToObj(index -> new Job(attempt, index, now)).toList());
+        attempt.calls().forEach(call -> add(call, now));
     }
 
     /** For a refundable part that a strict limit has admitted. Unless it is reserved, returns a name by which end can take it back. */
     String keep(Attempt attempt, int index, long now) {
-        Job call = new Job(attempt, index, now, true);
+        Job call = new Job(attempt, index, now);
         if (call.reservation() == null) {
             call.hold(now);
             add(call, now);
@@ -83,12 +78,12 @@ final class Backlog {
         }
         // A second report would add to a plain quota's error.
         attempt.calls().stream().filter(call -> !call.mayHaveArrived() || call.words(now).indexOf("BRIGADE.SETTLE") == 0)
-                .forEach(call -> addCall(call, now));
+                .forEach(call -> add(call, now));
     }
 
     /** Another attempt serves its call, and must not wait for a slot that this one holds. */
     void replace(Attempt attempt, long now) {
-        giveUp(attempt.served(false), now, false);
+        giveUp(attempt.served(false), now);
         if (attempt.answer() == null) {
             hear(attempt, new Silence(true, false), now);
         }
@@ -97,20 +92,17 @@ final class Backlog {
     /** The call runs until {@link #end}. */
     void hold(String name, long now) {
         if (jobs.containsKey(name)) {
-            jobs.get(name).claim();
             jobs.get(name).hold(now);
         }
     }
 
     void end(String name, double cost, Outcome outcome, long now) {
         if (jobs.containsKey(name)) {
-            jobs.get(name).claim();
             jobs.get(name).end(cost, outcome, now);
         }
     }
 
     void endAll(long now) {
-        jobs.values().stream().filter(Job::isUnclaimed).toList().forEach(this::remove);
         jobs.values().forEach(job -> job.end(null, Outcome.IGNORE, now));
     }
 
@@ -201,35 +193,23 @@ final class Backlog {
         return !words.isEmpty() && words.get(0).equals(Job.REPORT) && noQuota.containsKey(job.limit());
     }
 
-    private void addCall(Job call, long now) {
-        List<String> words = call.giveBack();
-        if (!words.isEmpty()) {
-            settle(words, now);
-        }
-        add(call, now);
-    }
-
     private void add(Job job, long earliest) {
         remove(job);
         jobs.put(job.name(), job);
         job.schedule(earliest);
         bytes += job.size();
         if (bytes > BYTES_MAX) {
-            makeRoom(earliest, job.since() - Job.CLAIMED);
+            makeRoom(earliest);
         }
     }
 
-    /**
-     * Drops a tenth: first calls that are unclaimed since before {@code stale}, then those of limits without a quota, last of strict
-     * ones and settlements, else of the limit that has most.
-     */
-    private void makeRoom(long now, long stale) {
+    /** Drops a tenth: first the calls of limits without a quota, last of strict ones and settlements, else of the limit that has most. */
+    private void makeRoom(long now) {
         Map<String, Integer> ranks = new HashMap<>();
         jobs.values().forEach(job -> ranks.merge(job.limit(), job.size(), Integer::sum));
         ranks.replaceAll((limit, size) -> limit.isEmpty() || limits.isStrict(limit) ? size - 2 * BYTES_MAX : size);
         noQuota.keySet().forEach(limit -> ranks.put(limit, Integer.MAX_VALUE));
-        Comparator<Job> staleFirst = Comparator.comparing(one -> !(one.isUnclaimed() && one.since() < stale));
-        for (Job job : jobs.values().stream().sorted(staleFirst.thenComparingInt(one -> -ranks.get(one.limit()))).toList()) {
+        for (Job job : jobs.values().stream().sorted(Comparator.comparingInt((Job one) -> -ranks.get(one.limit()))).toList()) {
             if (bytes > BYTES_MAX / 10 * 9) {
                 drop(job, "the backlog is full", now);
             }

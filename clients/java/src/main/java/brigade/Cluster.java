@@ -238,12 +238,12 @@ final class Cluster {
 
     /** Leaves an attempt to the backlog. Its call is not served. */
     void giveUp(Attempt attempt) {
-        courier.change(backlog -> backlog.giveUp(attempt.served(false), now(), false));
+        courier.change(backlog -> backlog.giveUp(attempt.served(false), now()));
     }
 
     /** Leaves an attempt to the backlog. Its call is served with these results, which get the backlog's names. */
     Decisions serve(Attempt attempt, List<Decision> results) {
-        courier.change(backlog -> backlog.giveUp(attempt, now(), true));
+        courier.change(backlog -> backlog.giveUp(attempt.served(true), now()));
         return Decisions.own(null, IntStream.range(0, results.size())
                 .mapToObj(i -> results.get(i).of(attempt.parts().get(i), attempt.calls().get(i).name())).toList());
     }

@@ -31,7 +31,7 @@ final class Connection {
     static final long OPENING = 5 * SECOND;
     /** For so long after an answer, a request is sent without a PING first. */
     static final long TRUSTED = SECOND;
-    /** For so long, a program can show that it serves an undecided call, before its request is withdrawn. */
+    /** After so long, an undecided request is withdrawn if a local rate has refused its call. */
     static final long CLAIMING = 50 * MILLISECOND;
 
     // How long the answer to a cancelled request may take before the connection is given up.

@@ -112,7 +112,7 @@ final class Courier {
     /** Ends no call and drops nothing: another hook may let requests run on, and then close the client. */
     private void beforeExit() {
         work(now() + DRAINING, PAUSE);
-        if (!with(false, Backlog::isIdle)) {
+        if (!with(false, Backlog::isEmpty)) {
             warning.say("the program is ending before all settlements and undecided calls are reported, which a quota may miss", true);
         }
     }
@@ -130,7 +130,7 @@ final class Courier {
         long pause = PAUSE;
         long failures = 0;
         long refusals = 0;
-        while (!with(false, ends == Long.MAX_VALUE ? Backlog::isEmpty : Backlog::isIdle) && now() < ends) {
+        while (!with(false, Backlog::isEmpty) && now() < ends) {
             List<Job> jobs = with(false, lent -> lent.due(now(), BATCH));
             // A silent node must not hold up the others.
             long opening = failures + 1 >= nodes.size() ? Connection.OPENING : node.openingTook();

@@ -17,7 +17,7 @@ final class Job {
     // A report waits so long for the late answer, which may make it needless.
     private static final long AWAITED = 2 * SECOND;
     // For so long, the caller may hold a call that was just let in, or take it back.
-    static final long CLAIMED = SECOND;
+    private static final long CLAIMED = SECOND;
     private static final long UNDER_WAY = Long.MAX_VALUE;
     private static final int WAITS_MAX = 3; // responses of a serverless function that one job may hold up
     private static final int BYTES = 512; // besides a key and an id
@@ -33,7 +33,6 @@ final class Job {
     private long awaitedUntil;
     private long claimedUntil; // 0: it has ended
     private boolean isHeld;
-    private boolean isUnclaimed;
     private double cost;
     private Outcome outcome = Outcome.IGNORE;
     private long due;
@@ -48,7 +47,7 @@ final class Job {
         this.command = command;
     }
 
-    Job(Attempt attempt, int index, long now, boolean served) {
+    Job(Attempt attempt, int index, long now) {
         Request part = attempt.parts().get(index);
         this.name = attempt.name() + "/" + index;
         this.since = attempt.sent();
@@ -56,8 +55,7 @@ final class Job {
         this.limit = part.limit();
         this.attempt = attempt;
         this.index = index;
-        this.served = served;
-        this.isUnclaimed = served && !attempt.isServed();
+        this.served = attempt.isServed();
         this.awaitedUntil = now + AWAITED;
         this.claimedUntil = served ? now + CLAIMED : 0;
         this.isHeld = served && part.reserve();
@@ -96,28 +94,6 @@ final class Job {
         return command != null && (command.get(1).equals("SLOT") || command.get(0).equals(REPORT));
     }
 
-    /** Whether it is a call that was let in, but that the program may drop or ask for again. */
-    boolean isUnclaimed() {
-        return isUnclaimed;
-    }
-
-    void claim() {
-        isUnclaimed = false;
-        attempt.served(true);
-    }
-
-    /** The command that frees what an unclaimed call holds, or none. If it is claimed after all, it is one that no node has got. */
-    List<String> giveBack() {
-        Request part = attempt.parts().get(index);
-        String reservation = reservation();
-        if (!isUnclaimed || reservation == null || !part.id().isEmpty()) {
-            return List.of();
-        }
-        attempt = new Attempt(List.of(part), since, false, null).answered(new Failure("UNAVAILABLE"));
-        index = 0;
-        return List.of("BRIGADE.SETTLE", reservation, "0", "OUTCOME", Outcome.IGNORE.word());
-    }
-
     String reservation() {
         if (attempt.answer() instanceof List<?> fields && fields.size() > 4
                 && ((Long) fields.get(0) == 1 || attempt.parts().get(index).charge())) {
@@ -144,7 +120,7 @@ final class Job {
         // A fixed cost need not wait.
         boolean needsEnd = isHeld
                 && (attempt.parts().get(index).reserve() || attempt.isRefundable() || words(earliest).indexOf("BRIGADE.SETTLE") == 0);
-        due = Math.max(earliest, isUnclaimed || needsEnd ? since + HELD : awaits ? awaitedUntil : claimedUntil);
+        due = Math.max(earliest, needsEnd ? since + HELD : awaits ? awaitedUntil : claimedUntil);
     }
 
     void hold(long now) {
@@ -196,8 +172,6 @@ final class Job {
     List<String> words(long now) {
         if (attempt == null) {
             return command;
-        } else if (isUnclaimed) {
-            return List.of();
         }
         Request part = attempt.parts().get(index);
         Object answer = attempt.answer();

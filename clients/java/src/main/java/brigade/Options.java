@@ -15,11 +15,10 @@ import javax.net.ssl.SSLContext;
  * @param reasons whether a refused acquire or peek tells why
  * @param overloadStatuses the HTTP statuses that tell an adaptive limit of overload
  * @param fallback more addresses, with commas, which are asked in this order once all other nodes have failed; or null
- * @param servesUndecided whether the program has chosen ADMIT itself; otherwise an undecided call is billed only once it is seen to be served
  */
 public record Options(long timeoutMs, Undecided undecided, String token, SSLContext tls, boolean routeKeys, boolean reasons,
-        Set<Integer> overloadStatuses, String fallback, boolean servesUndecided) {
-    public static final Options DEFAULT = new Options(80, Undecided.ADMIT, null, null, true, false, Set.of(502, 503, 504, 529), null, false);
+        Set<Integer> overloadStatuses, String fallback) {
+    public static final Options DEFAULT = new Options(80, Undecided.ADMIT, null, null, true, false, Set.of(502, 503, 504, 529), null);
 
     /** The answer when no node decides. */
     public enum Undecided { ADMIT, REFUSE }
@@ -32,39 +31,38 @@ public record Options(long timeoutMs, Undecided undecided, String token, SSLCont
         token = token == null || token.isEmpty() ? null : token;
         overloadStatuses = Set.copyOf(overloadStatuses);
         fallback = fallback == null || fallback.isEmpty() ? null : fallback;
-        servesUndecided &= undecided == Undecided.ADMIT;
     }
 
     public Options timeoutMs(long value) {
-        return new Options(value, undecided, token, tls, routeKeys, reasons, overloadStatuses, fallback, servesUndecided);
+        return new Options(value, undecided, token, tls, routeKeys, reasons, overloadStatuses, fallback);
     }
 
     public Options undecided(Undecided value) {
-        return new Options(timeoutMs, value, token, tls, routeKeys, reasons, overloadStatuses, fallback, true);
+        return new Options(timeoutMs, value, token, tls, routeKeys, reasons, overloadStatuses, fallback);
     }
 
     public Options token(String value) {
-        return new Options(timeoutMs, undecided, value, tls, routeKeys, reasons, overloadStatuses, fallback, servesUndecided);
+        return new Options(timeoutMs, undecided, value, tls, routeKeys, reasons, overloadStatuses, fallback);
     }
 
     public Options tls(SSLContext value) {
-        return new Options(timeoutMs, undecided, token, value, routeKeys, reasons, overloadStatuses, fallback, servesUndecided);
+        return new Options(timeoutMs, undecided, token, value, routeKeys, reasons, overloadStatuses, fallback);
     }
 
     public Options routeKeys(boolean value) {
-        return new Options(timeoutMs, undecided, token, tls, value, reasons, overloadStatuses, fallback, servesUndecided);
+        return new Options(timeoutMs, undecided, token, tls, value, reasons, overloadStatuses, fallback);
     }
 
     public Options reasons(boolean value) {
-        return new Options(timeoutMs, undecided, token, tls, routeKeys, value, overloadStatuses, fallback, servesUndecided);
+        return new Options(timeoutMs, undecided, token, tls, routeKeys, value, overloadStatuses, fallback);
     }
 
     public Options overloadStatuses(Set<Integer> value) {
-        return new Options(timeoutMs, undecided, token, tls, routeKeys, reasons, value, fallback, servesUndecided);
+        return new Options(timeoutMs, undecided, token, tls, routeKeys, reasons, value, fallback);
     }
 
     public Options fallback(String value) {
-        return new Options(timeoutMs, undecided, token, tls, routeKeys, reasons, overloadStatuses, value, servesUndecided);
+        return new Options(timeoutMs, undecided, token, tls, routeKeys, reasons, overloadStatuses, value);
     }
 
     /** The outcome of a request that this service has answered. Its own 429 is about one visitor, and no sign of overload. */

@@ -70,10 +70,6 @@ final class OwnAnswers {
                 || choice == null && parts.stream().allMatch(this::covers));
     }
 
-    boolean surelyServes(Effect asked) {
-        return isCharge(asked.parts()) || (asked.undecided() != null ? admits(asked.undecided()) : options.servesUndecided());
-    }
-
     /** The refusal of a call that waits, and for which the client has no socket. */
     static Decisions queueFull(List<Request> parts) {
         String limit = parts.get(0).limit();

@@ -88,8 +88,7 @@ record BrigadeProperties(List<String> nodes, Long timeoutMs, Options.Undecided u
     Options options() {
         Options usual = Options.DEFAULT;
         return new Options(timeoutMs != null ? timeoutMs : usual.timeoutMs(), undecided != null ? undecided : usual.undecided(), token, null,
-                routeKeys, reasons, overloadStatuses != null ? overloadStatuses : usual.overloadStatuses(), String.join(",", fallback),
-                undecided != null);
+                routeKeys, reasons, overloadStatuses != null ? overloadStatuses : usual.overloadStatuses(), String.join(",", fallback));
     }
 
     /** Leaves out the token, and the addresses, which may hold one. */
