@@ -4,7 +4,9 @@ import jakarta.servlet.AsyncContext;
 import jakarta.servlet.RequestDispatcher;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.ServletRequest;
+import jakarta.servlet.ServletRequestWrapper;
 import jakarta.servlet.ServletResponse;
+import jakarta.servlet.ServletResponseWrapper;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletRequestWrapper;
 import jakarta.servlet.http.HttpServletResponse;
@@ -17,6 +19,15 @@ final class AnsweredBy extends HttpServletRequestWrapper {
     AnsweredBy(HttpServletRequest request, HttpServletResponse response) {
         super(request);
         this.response = response;
+    }
+
+    /** What {@code startAsync()} would give. It bypasses the wrappers of earlier filters, except those that this class has been told. */
+    static HttpServletResponse asyncResponse(ServletRequest request, HttpServletResponse response) {
+        if (request instanceof ServletRequestWrapper wrapper) {
+            return wrapper instanceof AnsweredBy earlier ? earlier.response : asyncResponse(wrapper.getRequest(), response);
+        }
+        return response instanceof ServletResponseWrapper wrapper && wrapper.getResponse() instanceof HttpServletResponse inner
+                ? asyncResponse(request, inner) : response;
     }
 
     @Override

@@ -7,7 +7,6 @@ import jakarta.servlet.ServletOutputStream;
 import jakarta.servlet.WriteListener;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
-import jakarta.servlet.http.HttpServletResponseWrapper;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.OutputStreamWriter;
@@ -42,7 +41,7 @@ final class KeptOpen extends GuardedHead {
 
     KeptOpen(HttpServletRequest request, HttpServletResponse response) {
         this(response, request.getMethod().equals("HEAD"), new Progress());
-        progress.request = new AnsweredBy(request, new KeptOpen(unwrapped(response), isHead, progress));
+        progress.request = new AnsweredBy(request, new KeptOpen(AnsweredBy.asyncResponse(request, response), isHead, progress));
     }
 
     private KeptOpen(HttpServletResponse response, boolean isHead, Progress progress) {
@@ -63,15 +62,6 @@ final class KeptOpen extends GuardedHead {
         if (progress.held != null) {
             progress.held.run();
         }
-    }
-
-    /** {@code startAsync()} bypasses the wrappers of earlier filters, but for the one that withholds the answer to a preflight. */
-    private static HttpServletResponse unwrapped(HttpServletResponse response) {
-        if (response instanceof HttpServletResponseWrapper wrapper && !(response instanceof Preflights.EmptyResponse)
-                && wrapper.getResponse() instanceof HttpServletResponse inner) {
-            return unwrapped(inner);
-        }
-        return response;
     }
 
     private boolean hasBody() {

@@ -19,17 +19,27 @@ import java.util.function.ToDoubleFunction;
  * @param reserve whether the handler may tell the real cost with {@link RateLimitFilter#setUsed}; a 3xx or 4xx without one is free
  * @param skip whether this limit does not count a request
  * @param secret whether the key is a secret, as for {@link Request#secret}
+ * @param suffix such as {@code -tokens}, of this limit's own X-RateLimit-* headers; or null
+ * @param headers whether RateLimit, RateLimit-Policy and X-RateLimit-* may show this limit
  */
 public record Limit(String name, Function<HttpServletRequest, String> key, ToDoubleFunction<HttpServletRequest> cost,
-        Function<HttpServletRequest, String> priority, boolean reserve, Predicate<HttpServletRequest> skip, boolean secret) {
+        Function<HttpServletRequest, String> priority, boolean reserve, Predicate<HttpServletRequest> skip, boolean secret, String suffix,
+        boolean headers) {
     static final String NO_KEY = "-"; // shared by all without a key, since the limit could not count them otherwise
 
+    public Limit {
+        if (suffix != null && !suffix.matches("-[A-Za-z0-9-]{1,32}")) {
+            throw new IllegalArgumentException("limit " + name + ": expected a suffix such as -tokens: a hyphen, and then 1 to 32 letters, "
+                    + "digits or hyphens, not \"" + suffix + "\"");
+        }
+    }
+
     public static Limit of(String name) {
-        return new Limit(name, null, _ -> 1, _ -> null, false, _ -> false, false);
+        return new Limit(name, null, _ -> 1, _ -> null, false, _ -> false, false, null, true);
     }
 
     public Limit key(Function<HttpServletRequest, String> value) {
-        return new Limit(name, value, cost, priority, reserve, skip, secret);
+        return new Limit(name, value, cost, priority, reserve, skip, secret, suffix, headers);
     }
 
     /** The key is the visitor's address. Wrappers of the request are ignored, since Spring's believes what the visitor wrote. */
@@ -41,19 +51,27 @@ public record Limit(String name, Function<HttpServletRequest, String> key, ToDou
     }
 
     public Limit cost(ToDoubleFunction<HttpServletRequest> value) {
-        return new Limit(name, key, value, priority, reserve, skip, secret);
+        return new Limit(name, key, value, priority, reserve, skip, secret, suffix, headers);
     }
 
     public Limit priority(Function<HttpServletRequest, String> value) {
-        return new Limit(name, key, cost, value, reserve, skip, secret);
+        return new Limit(name, key, cost, value, reserve, skip, secret, suffix, headers);
     }
 
     public Limit reserve(boolean value) {
-        return new Limit(name, key, cost, priority, value, skip, secret);
+        return new Limit(name, key, cost, priority, value, skip, secret, suffix, headers);
     }
 
     public Limit secret(boolean value) {
-        return new Limit(name, key, cost, priority, reserve, skip, value);
+        return new Limit(name, key, cost, priority, reserve, skip, value, suffix, headers);
+    }
+
+    public Limit suffix(String value) {
+        return new Limit(name, key, cost, priority, reserve, skip, secret, value, headers);
+    }
+
+    public Limit headers(boolean value) {
+        return new Limit(name, key, cost, priority, reserve, skip, secret, suffix, value);
     }
 
     /** Adds what this limit does not count, as {@link RateLimitFilter#skip(List)} does for all. */
@@ -62,7 +80,7 @@ public record Limit(String name, Function<HttpServletRequest, String> key, ToDou
     }
 
     public Limit skip(Predicate<HttpServletRequest> rule) {
-        return new Limit(name, key, cost, priority, reserve, skip.or(rule), secret);
+        return new Limit(name, key, cost, priority, reserve, skip.or(rule), secret, suffix, headers);
     }
 
     String keyOf(HttpServletRequest request) {

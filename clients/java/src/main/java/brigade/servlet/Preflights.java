@@ -124,7 +124,7 @@ final class Preflights {
     }
 
     /** Passes on only the status and the headers. */
-    static final class EmptyResponse extends HttpServletResponseWrapper {
+    private static final class EmptyResponse extends HttpServletResponseWrapper {
         private final Runnable onBody;
         private long size; // of the body that it has discarded
 

@@ -58,8 +58,7 @@ public final class RateLimitFilter implements Filter {
     private final Client client;
     private final List<Limit> limits;
     private final Predicate<HttpServletRequest> skips;
-    private final boolean headers;
-    private final boolean xRateLimit;
+    private final LimitHeaders headers;
     private final Refusal refusal;
     private final boolean serverless;
     private final Function<HttpServletRequest, String> route;
@@ -74,20 +73,18 @@ public final class RateLimitFilter implements Filter {
     private volatile IntSupplier threadless;
 
     public RateLimitFilter(Client client, List<Limit> limits) {
-        this(client, List.copyOf(limits), request -> false, true, Refusal.PLAIN, false, request -> null, false, request -> null, false);
+        this(client, List.copyOf(limits), request -> false, LimitHeaders.DEFAULT, Refusal.PLAIN, false, request -> null, false, request -> null);
         if (limits.isEmpty()) {
             throw new IllegalArgumentException("expected at least one limit");
         }
     }
 
-    private RateLimitFilter(Client client, List<Limit> limits, Predicate<HttpServletRequest> skips, boolean headers, Refusal refusal,
-            boolean serverless, Function<HttpServletRequest, String> route, boolean isForRoute, Function<HttpServletRequest, String> customer,
-            boolean xRateLimit) {
+    private RateLimitFilter(Client client, List<Limit> limits, Predicate<HttpServletRequest> skips, LimitHeaders headers, Refusal refusal,
+            boolean serverless, Function<HttpServletRequest, String> route, boolean isForRoute, Function<HttpServletRequest, String> customer) {
         this.client = client;
         this.limits = limits;
         this.skips = skips;
         this.headers = headers;
-        this.xRateLimit = xRateLimit;
         this.refusal = refusal;
         this.serverless = serverless || System.getenv("AWS_LAMBDA_FUNCTION_NAME") != null;
         this.route = route;
@@ -101,42 +98,51 @@ public final class RateLimitFilter implements Filter {
     }
 
     public RateLimitFilter skip(Predicate<HttpServletRequest> rule) {
-        return new RateLimitFilter(client, limits, skips.or(rule), headers, refusal, serverless, route, isForRoute, customer, xRateLimit);
+        return new RateLimitFilter(client, limits, skips.or(rule), headers, refusal, serverless, route, isForRoute, customer);
     }
 
     /** Whether responses have RateLimit and RateLimit-Policy. */
     public RateLimitFilter headers(boolean value) {
-        return new RateLimitFilter(client, limits, skips, value, refusal, serverless, route, isForRoute, customer, xRateLimit);
+        return with(new LimitHeaders(value, headers.xRateLimit(), headers.unix()));
     }
 
     /** Whether responses have X-RateLimit-Limit, -Remaining and -Reset. */
     public RateLimitFilter xRateLimit(boolean value) {
-        return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, route, isForRoute, customer, value);
+        return with(new LimitHeaders(headers.standard(), value, headers.unix()));
+    }
+
+    /** Whether they have these, with a Unix time in seconds as Reset. */
+    public RateLimitFilter xRateLimitUnix(boolean value) {
+        return with(new LimitHeaders(headers.standard(), headers.xRateLimit(), value));
+    }
+
+    private RateLimitFilter with(LimitHeaders value) {
+        return new RateLimitFilter(client, limits, skips, value, refusal, serverless, route, isForRoute, customer);
     }
 
     public RateLimitFilter refusal(Refusal value) {
-        return new RateLimitFilter(client, limits, skips, headers, value, serverless, route, isForRoute, customer, xRateLimit);
+        return new RateLimitFilter(client, limits, skips, headers, value, serverless, route, isForRoute, customer);
     }
 
     /** Whether the process may be frozen once it has answered, so that a request waits for its settlements. Always so in AWS Lambda. */
     public RateLimitFilter serverless(boolean value) {
-        return new RateLimitFilter(client, limits, skips, headers, refusal, value, route, isForRoute, customer, xRateLimit);
+        return new RateLimitFilter(client, limits, skips, headers, refusal, value, route, isForRoute, customer);
     }
 
     /** Names the kind of a request for a ceiling, such as {@code GET /users/{id}}. If it returns null, that is guessed from the path. */
     public RateLimitFilter route(Function<HttpServletRequest, String> value) {
-        return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, value, isForRoute, customer, xRateLimit);
+        return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, value, isForRoute, customer);
     }
 
     /** Names those among whom a gate shares its places. If it returns null, the customer is the visitor's address. */
     public RateLimitFilter customer(Function<HttpServletRequest, String> value) {
-        return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, route, isForRoute, value, xRateLimit);
+        return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, route, isForRoute, value);
     }
 
     /** Makes it the limit of the routes for which it is registered: the quotas of earlier filters do not bill a request that it refuses. */
     public RateLimitFilter forRoute() {
         hasRouteLimits = true;
-        return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, route, true, customer, xRateLimit);
+        return new RateLimitFilter(client, limits, skips, headers, refusal, serverless, route, true, customer);
     }
 
     /**
@@ -299,11 +305,8 @@ public final class RateLimitFilter implements Filter {
         if (serverless && (decisions.decided() || !decisions.admitted())) { // a request that is let in undecided does so when it ends
             client.flush();
         }
-        if (headers && !SERVER_BUSY.equals(decisions.reason())) {
-            decisions.headers().forEach(response::addHeader);
-        }
-        if (xRateLimit && !SERVER_BUSY.equals(decisions.reason())) {
-            TightestLimit.show(decisions, response);
+        if (!SERVER_BUSY.equals(decisions.reason())) {
+            headers.show(asked, decisions, request, response);
         }
         if (!decisions.admitted()) {
             refuse(request, response, decisions);
@@ -324,7 +327,7 @@ public final class RateLimitFilter implements Filter {
         FilterChain rest = exempt.isEmpty() ? chain
                 : (in, out) -> tryOut(exempt, arrival, (HttpServletRequest) in, (HttpServletResponse) out, chain);
         boolean holds = serverless && decisions.results().stream().anyMatch(one -> one.reservation() != null || one.call() != null || !one.decided());
-        serve(request, response, gated(rest, visit), ending, holds);
+        serve(request, response, TightestSets.watching(gated(rest, visit)), ending, holds);
     }
 
     private void serve(HttpServletRequest request, HttpServletResponse response, FilterChain rest, Ending ending, boolean holds)
@@ -500,7 +503,7 @@ public final class RateLimitFilter implements Filter {
             Ending.refund(request);
         }
         if (!response.isCommitted()) { // or a filter before this one has answered
-            answer(request, response, decisions);
+            answer(request, TightestSets.watched(request, response), decisions);
         }
     }
 
@@ -523,7 +526,7 @@ public final class RateLimitFilter implements Filter {
         boolean isLimited = (decisions.decided() || decisions.reason() != null) && !isBusy(decisions.reason());
         response.setStatus(isLimited ? TOO_MANY_REQUESTS : HttpServletResponse.SC_SERVICE_UNAVAILABLE);
         if (decisions.retryAfterMs() >= 0) {
-            response.setHeader("Retry-After", TightestLimit.retryAfter(decisions));
+            response.setHeader("Retry-After", Long.toString(LimitHeaders.retryAfter(decisions)));
         }
         if (decisions.refusedBy() != null) {
             response.setHeader("Brigade-Limit", decisions.refusedBy());

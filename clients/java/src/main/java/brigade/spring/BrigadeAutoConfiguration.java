@@ -89,7 +89,7 @@ public class BrigadeAutoConfiguration {
             boolean hasMvc = ClassUtils.isPresent("org.springframework.web.servlet.DispatcherServlet", Servlets.class.getClassLoader());
             registration.setFilter(new RateLimitFilter(asked, wanted.asLimits()).skip(wanted.skip()).headers(wanted.headers())
                     .serverless(wanted.serverless()).customer(wanted.asCustomer()).refusal(refusal.getIfAvailable(() -> Refusal.PLAIN))
-                    .xRateLimit(wanted.xRatelimit()).route(hasMvc ? new MvcRoutes(beans) : request -> null));
+                    .xRateLimit(wanted.xRatelimit()).xRateLimitUnix(wanted.xRatelimitUnix()).route(hasMvc ? new MvcRoutes(beans) : request -> null));
             return registration;
         }
 

@@ -19,7 +19,7 @@ record BrigadeProperties(List<String> nodes, Long timeoutMs, Options.Undecided u
         @DefaultValue List<String> fallback, @DefaultValue Map<String, String> localRates, @DefaultValue Filter filter) {
     record Filter(@DefaultValue List<OneLimit> limits, @DefaultValue List<String> skip, @DefaultValue("true") boolean headers,
             @DefaultValue("0") List<String> proxies, @DefaultValue("32") int ipv4Prefix, @DefaultValue("64") int ipv6Prefix, int order,
-            boolean serverless, @DefaultValue List<String> pools, String customer, boolean xRatelimit) {
+            boolean serverless, @DefaultValue List<String> pools, String customer, boolean xRatelimit, boolean xRatelimitUnix) {
         Filter {
             if (!pools.isEmpty() && limits.isEmpty()) {
                 throw new IllegalArgumentException("brigade.filter.pools needs brigade.filter.limits");
@@ -48,7 +48,7 @@ record BrigadeProperties(List<String> nodes, Long timeoutMs, Options.Undecided u
     }
 
     record OneLimit(String name, String key, @DefaultValue("1") double cost, String priority, boolean reserve,
-            @DefaultValue List<String> skip) {
+            @DefaultValue List<String> skip, String suffix, @DefaultValue("true") boolean headers) {
         private static final String HEADER = "header:";
         private static final String SECRET_HEADERS = "(?i).*(api-?key|token|secret|password)|(proxy-)?authorization|cookie";
 
@@ -59,7 +59,7 @@ record BrigadeProperties(List<String> nodes, Long timeoutMs, Options.Undecided u
         }
 
         Limit asLimit(Visitors visitors) {
-            Limit limit = Limit.of(name).cost(request -> cost).reserve(reserve).skip(skip)
+            Limit limit = Limit.of(name).cost(request -> cost).reserve(reserve).skip(skip).suffix(suffix).headers(headers)
                     .priority(request -> isHeader(priority) ? request.getHeader(headerOf(priority)) : priority);
             return key == null ? limit : limit.key(reader(key, visitors, "limit " + name))
                     .secret(isHeader(key) && headerOf(key).matches(SECRET_HEADERS));
