@@ -33,7 +33,6 @@ class Attempt:
         self.name = os.urandom(12).hex()
         self.answer: typing.Any = None  # None: it may still come
         self.arrival: Arrival | None = None  # what it tells a ceiling
-        self.is_claimed = False  # the program has shown that it serves the call
         self.calls: list[_Call] = []  # one for each part, once nobody waits for the answer
 
 
@@ -49,7 +48,6 @@ class Job:
     due: float = 0.0  # infinite while it is under way
     copies: int = 0  # that may have arrived
     rejected_by: object = None  # a node that may be out of date
-    is_unclaimed: bool = False  # a call that was let in, but that the program may drop or ask for again
     waits: int = 0  # responses that it has held up
 
     def words(self, _now: float) -> list[object]:
@@ -60,30 +58,18 @@ class Job:
 class _Call(Job):
     """One limit's part of an attempt."""
 
-    def __init__(self, attempt: Attempt, index: int, now: float, *, served: bool, known: bool) -> None:
+    def __init__(self, attempt: Attempt, index: int, now: float, *, served: bool) -> None:
         self._attempt, self._index, self._served = attempt, index, served
         self._part = part = attempt.parts[index]
         super().__init__(attempt.sent, [], JOB_BYTES + len(part.key) + len(part.id), False, part.limit, f"{attempt.name}/{index}")
-        self.is_unclaimed = served and not known
         self._awaited_until = now + AWAITED
         self.claimed_until = now + CLAIMED if served else 0.0  # 0: it has ended
         self.is_held = served and part.reserve
         self.cost = part.cost if served else 0
         self.outcome = "ignore"
 
-    def claim(self) -> None:
-        self.is_unclaimed, self._attempt.is_claimed = False, True
-
     def unanswered(self) -> Attempt | None:
         return self._attempt if self._attempt.answer is None else None
-
-    def give_back(self) -> list[object]:
-        """The command that frees what an unclaimed call holds. If it is claimed after all, it is one that no node has got."""
-        if not (self.is_unclaimed and (reservation := self.reservation())) or self._part.id:
-            return []
-        self._attempt, self._index = Attempt([self._part], self.since), 0
-        self._attempt.answer = UNSENT
-        return ["BRIGADE.SETTLE", reservation, 0, "OUTCOME", "ignore"]
 
     def reservation(self) -> object:
         answer = self._attempt.answer
@@ -93,13 +79,11 @@ class _Call(Job):
 
     def due_after(self, now: float) -> float:
         needs_end = self._part.reserve or self._part.refundable or self.words(now)[:1] == ["BRIGADE.SETTLE"]  # a fixed cost does not
-        if self.is_unclaimed or (self.is_held and needs_end):
+        if self.is_held and needs_end:
             return self.since + HELD
         return self._awaited_until if self._attempt.answer is None else max(now, self.claimed_until)
 
     def words(self, now: float) -> list[object]:
-        if self.is_unclaimed:
-            return []
         part, answer = self._part, self._attempt.answer
         stands = self._served and (part.reserve or self.cost != 0)  # a fixed cost can only be taken back in full
         used = part.cost if stands and not part.reserve else self.cost
@@ -133,17 +117,16 @@ class Backlog:
     def settle(self, words: list[object], now: float) -> None:
         self._add(Job(now, words), now)
 
-    def give_up(self, attempt: Attempt, now: float, served: bool, *, known: bool = True) -> list[str]:
-        """Returns the names of the calls, for hold() and end(). Unless it is `known` that they are served, only these two make them
-        count."""
-        attempt.calls = [_Call(attempt, index, now, served=served, known=known) for index in range(len(attempt.parts))]
+    def give_up(self, attempt: Attempt, now: float, served: bool) -> list[str]:
+        """Returns the names of the calls, for hold() and end()."""
+        attempt.calls = [_Call(attempt, index, now, served=served) for index in range(len(attempt.parts))]
         for call in attempt.calls:
-            self._add_call(call, now)
+            self._add(call, call.due_after(now))
         return [call.name for call in attempt.calls]
 
     def keep(self, attempt: Attempt, index: int, now: float) -> str | None:
         """For a refundable part that a strict limit has admitted. If it is not reserved, returns a name by which end() can take it back."""
-        call = _Call(attempt, index, now, served=True, known=True)
+        call = _Call(attempt, index, now, served=True)
         if not call.reservation():
             call.is_held = True
             self._add(call, call.due_after(now))
@@ -162,7 +145,7 @@ class Backlog:
             self._add(Job(now, words, JOB_BYTES + len(part.key), is_guess=True), now)
         for call in attempt.calls:
             if not call.copies or call.words(now)[:1] == ["BRIGADE.SETTLE"]:  # a second report would add to a plain quota's error
-                self._add_call(call, now)
+                self._add(call, call.due_after(now))
 
     def replace(self, attempt: Attempt, now: float) -> None:
         """Another attempt serves its call, and must not wait for a slot that this one holds."""
@@ -173,23 +156,18 @@ class Backlog:
     def hold(self, name: str, now: float) -> None:
         """The call runs until end()."""
         if isinstance(call := self._jobs.get(name), _Call) and not call.copies:
-            call.claim()
             call.is_held = True
             call.due = call.due_after(now)
 
     def end(self, name: str, cost: object, outcome: str, now: float) -> None:
         if isinstance(call := self._jobs.get(name), _Call) and (call.is_held or (call.claimed_until and not call.copies)):
-            call.claim()
             call.is_held, call.claimed_until, call.outcome = False, 0.0, outcome
             call.cost = call.cost if cost is None else cost
             call.due = call.due_after(now)
 
     def end_all(self, now: float) -> None:
-        for job in list(self._jobs.values()):
-            if job.is_unclaimed:
-                self._remove(job)
-            else:
-                self.end(job.name, None, "ignore", now)
+        for name in list(self._jobs):
+            self.end(name, None, "ignore", now)
 
     def urgent(self) -> list[Job]:
         """Those that a response should wait for: their calls have ended, and few responses have waited for them."""
@@ -265,27 +243,21 @@ class Backlog:
         is_useless = words[:1] == ["BRIGADE.USED"] and job.since < self._no_quota.get(job.limit, -math.inf) + NO_QUOTA
         return [] if is_useless else words
 
-    def _add_call(self, call: _Call, now: float) -> None:
-        if words := call.give_back():
-            self.settle(words, now)
-        self._add(call, call.due_after(now))
-
     def _add(self, job: Job, due: float) -> None:
         self._remove(job)
         self._jobs[job.name], job.due = job, due
         self._bytes += job.size
         if self._bytes > BYTES_MAX:
-            self._make_room(due, job.since - CLAIMED)
+            self._make_room(due)
 
-    def _make_room(self, now: float, stale: float) -> None:
-        """Drops a tenth: first calls that are unclaimed since before `stale`, then those of limits without a quota, last of strict ones
-        and settlements, else of the limit that has most."""
+    def _make_room(self, now: float) -> None:
+        """Drops a tenth: first calls of limits without a quota, last of strict ones and settlements, else of the limit that has most."""
         sizes: collections.Counter[object] = collections.Counter()
         for job in self._jobs.values():
             sizes[job.limit] += job.size
         ranks = {limit: (limit not in self._no_quota, limit is None or self._limits.is_strict(limit), -size)
                  for limit, size in sizes.items()}
-        for job in sorted(self._jobs.values(), key=lambda job: (not (job.is_unclaimed and job.since < stale), ranks[job.limit])):
+        for job in sorted(self._jobs.values(), key=lambda job: ranks[job.limit]):
             if self._bytes <= 0.9 * BYTES_MAX:
                 return
             self._drop(job, "the backlog is full", now)

@@ -144,14 +144,10 @@ class _Undecided(typing.NamedTuple):
     together: Decisions
 
 
-class _Default(str):
-    """Equals the text, but tells that the program did not pass it."""
-
-
 class BaseClient:
     """`nodes`: the addresses that the nodes have for --redis (HOST:PORT, redis:// or rediss://), as a list or with commas; the order is each client's own,
     so that they spread. `timeout_ms`: for a decision, however many nodes are asked for it. `undecided`: "admit" or
-    "refuse" when no node decides. Unless you pass "admit" yourself, such a call is billed only once it is seen to be served.
+    "refuse" when no node decides.
     `token`: sent as AUTH. `tls`: an ssl.SSLContext that trusts the nodes' certificates; None:
     in the clear. `route_keys`: whether a key is sent to the one of `nodes` that owns it. `reasons`: whether peek()
     asks why a request would be refused. `overload_statuses`: the HTTP statuses that
@@ -174,8 +170,6 @@ class BaseClient:
         self._reports = Reports()
         self._timeout = timeout_ms / 1000
         self._admit_undecided = undecided != "refuse"
-        # The program has said that it serves undecided calls.
-        self._serves_all = self._admit_undecided and not isinstance(undecided, _Default)
         self.overload_statuses = frozenset(overload_statuses)
         self._reason = ["REASON"] if reasons else []
         self._counts = dict.fromkeys(Counts._fields, 0)
@@ -183,8 +177,6 @@ class BaseClient:
         self._courier = self._new_courier()
         self._warning, self._shortage_warning = RareWarning(), RareWarning()
         self._told_of_cost = False
-
-    __init__.__kwdefaults__["undecided"] = _Default("admit")
 
     def acquire(self, limit, key=None, *, cost=1, wait_ms=0, priority=None, reserve=False, id=None, charge=False, undecided=None):
         """Takes `cost` tokens of the limit. `reserve`: the unused part can be given back with settle(). `charge`: they were
@@ -454,7 +446,7 @@ class BaseClient:
         if not (request.parts and self._serves(request)):
             self._give_up(attempts, False)
             return _Undecided(decision, Decisions(False, decision.admitted))
-        calls = self._give_up(attempts or [self._unsent(request.parts, now)], True, self._surely_serves(request))
+        calls = self._give_up(attempts or [self._unsent(request.parts, now)], True)
         results = tuple(dataclasses.replace(decision, call=call, **(local[i].fields() if i in local else {})) for i, call in enumerate(calls))
         return _Undecided(results[0], Decisions(False, decision.admitted, results=results))
 
@@ -470,9 +462,6 @@ class BaseClient:
     def _serves(self, request):
         return self._admits(request) or request.parts[0].charge
 
-    def _surely_serves(self, request):
-        return (request.undecided == "admit" if request.undecided else self._serves_all) or request.parts[0].charge
-
     def _unsent(self, parts, now):
         attempt = Attempt(parts, now)
         attempt.answer = UNSENT
@@ -484,12 +473,12 @@ class BaseClient:
         request = Request([], 0, parts=tuple(self._part(**one) for one in requests), undecided=choice)
         return self._without_nodes(request, [], time.monotonic(), is_rejected=True).together
 
-    def _give_up(self, attempts, served, known=True):
+    def _give_up(self, attempts, served):
         """If the call is served, the last attempt bears its cost, and the names of its calls are returned."""
         if not attempts:
             return []
         with self._backlog() as backlog:
-            names = [backlog.give_up(one, time.monotonic(), served and one is attempts[-1], known=known) for one in attempts]
+            names = [backlog.give_up(one, time.monotonic(), served and one is attempts[-1]) for one in attempts]
         return names[-1] if served else []
 
     def _hear(self, node, attempt, answer):
@@ -659,8 +648,7 @@ class BaseClient:
             words = words + ["SLOT", name] * attempt.names_slot + ["CALL", name]
             words += attempt.arrival.words() if attempt.arrival else ()
             words += ["TERMS"] if self._local_rates and self._local_rates.needs_terms(request.parts) else ()
-            charge = Charge(checks_new, functools.partial(self._hear, node, attempt), request.holds, self._serves(request),
-                            lambda: self._surely_serves(request) or attempt.is_claimed)
+            charge = Charge(checks_new, functools.partial(self._hear, node, attempt), request.holds, self._serves(request))
         elif request.once:
             charge = Charge(checks_new, None, False, False)
         return Ask(node, words, max(patience, greeting), left if request.once else waiting + patience, route, batch, charge, False,

@@ -54,7 +54,7 @@ class Counts(NamedTuple):
 
 class BaseClient:
     overload_statuses: frozenset[int]
-    def __init__(self, nodes: str | Iterable[str], *, timeout_ms: float = 80, undecided: Fate = ..., token: str | None = None,
+    def __init__(self, nodes: str | Iterable[str], *, timeout_ms: float = 80, undecided: Fate = "admit", token: str | None = None,
                  tls: ssl.SSLContext | None = None, route_keys: bool = True, reasons: bool = False, overload_statuses: Iterable[int] = ...,
                  fallback: str | Iterable[str] | None = None, local_rates: Mapping[str, str] | None = None,
                  fallback_tls: ssl.SSLContext | None = None) -> None: ...

@@ -12,7 +12,7 @@ import typing
 from collections.abc import Callable, Generator
 
 from ._backlog import UNSENT
-from ._requests import CLAIMING, REMOTE, TRUSTED, WATCHING, Ask, Event, Silence, Sleep
+from ._requests import REMOTE, TRUSTED, WATCHING, Ask, Event, Silence, Sleep
 from ._resp import Failure, decode, encode
 
 DECIDING_MAX = 256  # calls on a wire that the node has neither answered nor queued
@@ -175,10 +175,9 @@ class Channel:
                     errand.end(UNSENT)
                 elif wire and (isinstance(answer, Silence) or is_cancelled and answer is not None):
                     errand.end(answer)  # the backlog must hear of it too
-                elif answer is None and wire and charge.serves and not is_cancelled:
-                    self.host.later(CLAIMING, lambda: None if charge.is_served() else wire.cancel(errand))
                 elif answer is None and wire:
-                    wire.cancel(errand)
+                    if is_cancelled or not charge.serves:
+                        wire.cancel(errand)
                 elif answer is None:
                     was_idle = self._close_idle()
         return Silence(sent=bool(wire), closed=False, was_idle=was_idle) if answer is None else answer

@@ -7,7 +7,6 @@ from collections.abc import Callable, Generator
 LISTENING = 600.0  # seconds for which a connection is kept for a late answer: as long as a reservation can be settled
 OPENING = 5.0  # seconds for which a connection goes on opening, for later calls
 TRUSTED = 1.0  # seconds after its last answer in which a connection gets a request without a PING first
-CLAIMING = 0.05  # seconds in which a program can show that it serves an undecided call, before its request is withdrawn
 LEFT_ALONE = 2.0  # seconds for which a node that failed is asked last
 WATCHING = 1.0  # seconds between the PINGs to a node at which calls wait, and for their answers
 KEEPALIVE = 30  # seconds after which TCP probes an idle connection, so that gateways remember it
@@ -69,7 +68,6 @@ class Charge:
     late: Callable[[object], None] | None  # is given the answer that nobody waited for, or a Silence if it never came
     holds: bool  # its answer may call for a settlement
     serves: bool  # its call is let in if no answer comes
-    is_served: Callable[[], bool] = lambda: False  # the client knows that the program goes on with it
 
 
 @dataclasses.dataclass(slots=True)
@@ -85,10 +83,7 @@ class Ask:
     fresh: bool = False  # it needs a new connection
     pinging: float = 0.0  # seconds for the PING of an idle connection; 0: it gets none
 
-    def stays_open(self, *, cancelled: bool, waited: bool = False) -> bool:
+    def stays_open(self, *, cancelled: bool) -> bool:
         """Whether the connection stays open both ways when nobody waits for the answer. Otherwise the client ends its sending
-        side, so that the node withdraws what it has not decided. Some proxies then drop the answer. `waited`: CLAIMING is over."""
-        if self.charge is None:
-            return False
-        serves = self.charge.is_served() if waited else self.charge.serves
-        return (serves and not cancelled) or self.charge.holds
+        side, so that the node withdraws what it has not decided. Some proxies then drop the answer."""
+        return self.charge is not None and ((self.charge.serves and not cancelled) or self.charge.holds)

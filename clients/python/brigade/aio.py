@@ -13,7 +13,7 @@ from ._lines import Lines
 from ._links import LoopLink, StepTimer, end_sending
 from ._lobby import Lobby
 from ._renewals import RenewingTask
-from ._requests import CLAIMING, LISTENING, OPENING, REMOTE, TRUSTED, Silence, Sleep
+from ._requests import LISTENING, OPENING, REMOTE, TRUSTED, Silence, Sleep
 from ._resp import Failure, decode, encode
 
 # To one node. Requests share them when there are more: a thousand at once must not open a thousand.
@@ -312,15 +312,10 @@ class _Connection(asyncio.Protocol):
         if not acquires:
             self.close()
             return
-        self._withdraw(acquires)
+        if not (self.closed or any(acquire.stays_open(cancelled=cancelled) for acquire, cancelled in acquires)):
+            end_sending(self.transport)
         self.leaves = True
         self.expiry = self.loop.call_later(LISTENING, self.close)
-
-    def _withdraw(self, acquires, waited=False):
-        if not (self.closed or any(acquire.stays_open(cancelled=cancelled, waited=waited) for acquire, cancelled in acquires)):
-            end_sending(self.transport)
-        elif not waited:
-            self.loop.call_later(CLAIMING, self._withdraw, acquires, True)
 
     def _tick(self):
         """A step counts as one however late it comes: a program that is busy itself must not take its nodes for dead."""

@@ -3,7 +3,6 @@
 import contextlib
 import os
 import threading
-import time
 
 from ._base import BaseClient
 from ._calls import Scope
@@ -12,7 +11,7 @@ from ._connection import Clock, Connection, silence_of
 from ._lines import Lines
 from ._links import ThreadLink
 from ._renewals import Watcher
-from ._requests import CLAIMING, LISTENING, REMOTE, Silence, Sleep
+from ._requests import LISTENING, REMOTE, Silence, Sleep
 from ._resp import Failure, encode
 
 IDLE_MAX = 64  # connections to a node that are kept while nobody needs them
@@ -174,13 +173,9 @@ class Client(BaseClient):
         if not ask.stays_open(cancelled=cancelled):
             connection.stop_sending()
         with contextlib.suppress(RuntimeError):  # the interpreter is ending, or has no thread left
-            threading.Thread(target=self._listen, args=(connection, ask, cancelled), daemon=True).start()
+            threading.Thread(target=self._listen, args=(connection, ask), daemon=True).start()
 
-    def _listen(self, connection, ask, cancelled):
-        if ask.stays_open(cancelled=cancelled) and not ask.stays_open(cancelled=cancelled, waited=True):
-            time.sleep(CLAIMING)
-            if not ask.stays_open(cancelled=cancelled, waited=True):
-                connection.stop_sending()
+    def _listen(self, connection, ask):
         answer = lost = Silence(sent=True, closed=True)
         clock = Clock()
         try:
