@@ -10,6 +10,7 @@ from starlette.exceptions import HTTPException
 from starlette.responses import FileResponse, JSONResponse, PlainTextResponse, Response
 from starlette.types import Message, Send
 
+from ._limit_headers import with_asgi_sets
 from ._refusal_pages import is_response
 
 
@@ -35,6 +36,7 @@ class Refusal(HTTPException):
             lines = [line for line in message.get("headers", ()) if not (self._is_replaced and line[0].lower().startswith(b"content-"))]
             present = {name.lower() for name, _ in lines}
             lines += [line for line in own.raw_headers if line[0] not in present and (self._is_replaced or not line[0].startswith(b"content-"))]
+            lines = with_asgi_sets(lines, self._verdict)
             await (send_with(own, lines, self._scope, send) if self._is_replaced else send({**message, "headers": lines}))
         elif not self._is_replaced:
             await send(message)

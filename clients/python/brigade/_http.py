@@ -19,10 +19,11 @@ from ._exemptions import is_preflight, skips
 from ._freeing import Freeing
 from ._gated_requests import CURRENT, Standing
 from ._keys import is_pending, key_bytes, key_text, wait_for
+from ._limit_headers import LimitHeaders, retry_after
 from ._outcomes import BUSY, POOL_BUSY
 from ._refusal_pages import RefusalPages
 from ._requests import REFUNDABLE
-from ._route_limits import Reserving, is_quota, retry_after, x_ratelimit_headers
+from ._route_limits import Reserving, is_quota
 from ._sqlalchemy import guard
 from ._threads import ThreadShortage
 
@@ -41,13 +42,16 @@ class Limit:
     """One limit of a middleware. `key` is given the request and says who is limited, for a limit with `per: key`. `cost` and
     `priority` are values, or such functions; these three may be async. `used` is given the request when its response has
     ended, and tells the real cost, or None; `cost` is then reserved. A 3xx or 4xx without a real cost is free. `skip`: what
-    this limit does not count, as in the middleware's own `skip`."""
+    this limit does not count, as in the middleware's own `skip`. `suffix`, such as "-tokens", gives it X-RateLimit headers of its own.
+    `headers=False` leaves it out of the RateLimit and X-RateLimit headers."""
     name: str
     key: typing.Any = None
     cost: typing.Any = 1
     priority: typing.Any = None
     used: typing.Any = None
     skip: typing.Any = ()
+    suffix: typing.Optional[str] = None
+    headers: bool = True
 
 
 class Verdict(typing.NamedTuple):
@@ -72,7 +76,7 @@ class Verdict(typing.NamedTuple):
 class HttpLimit(RefusalPages):
     """`limit` and `key` name one limit, and `limits` is a list of Limit. `skip`: paths such as "/health" or "/static/*", methods,
     and functions of the request. `headers`: whether responses get RateLimit and RateLimit-Policy. `x_ratelimit`: whether
-    they get X-RateLimit-Limit, -Remaining and -Reset. `refusal` is given the request and the Decisions, and returns the body of a
+    they get X-RateLimit-Limit, -Remaining and -Reset; "unix" makes the last a Unix time. `refusal` is given the request and the Decisions, and returns the body of a
     refusal: text, bytes, or what JSON can hold. Or it returns or raises whatever a view may. That gets the limit's headers, and
     the refusal's status in place of 200. If it fails, the default refusal is sent. `serverless`: the process
     may be frozen once it has answered, so a response ends only after its settlement. It is always on in AWS Lambda.
@@ -94,7 +98,7 @@ class HttpLimit(RefusalPages):
         self.client, self.limit, self.key = client, limit, key
         self.limits = list(limits or [Limit(limit, key)])
         self._skip = _rules(skip)
-        self._headers, self._x_ratelimit, self._refusal = headers, x_ratelimit, refusal
+        self._headers, self._refusal = LimitHeaders(self.limits, standard=headers, x_ratelimit=x_ratelimit), refusal
         self._serverless = serverless or bool(os.environ.get("AWS_LAMBDA_FUNCTION_NAME"))
         self._said = float("-inf")
         self._freeing = Freeing()
@@ -227,9 +231,7 @@ class HttpLimit(RefusalPages):
         is_busy = not decisions.admitted and decisions.reason == BUSY  # this server is full, not the visitor's quota
         if is_busy:
             self._adaptive.add(decisions.refused_by)
-        headers = dict(decisions.headers) if self._headers and not is_busy else {}
-        if self._x_ratelimit and not is_busy:
-            headers.update(x_ratelimit_headers(decisions))
+        headers = {} if is_busy else self._headers.of(decisions)
         if decisions.admitted:
             calls = [self._call_of(limit, asked, one, request, arrival) for limit, asked, one in zip(counting, wanted, decisions.results)
                      if one.reservation is not None or one.wants_report or getattr(one, "call", None)]

@@ -1,6 +1,6 @@
 import dataclasses
 from collections.abc import Awaitable, Callable, Iterable, Sequence
-from typing import Any, NamedTuple, TypedDict, Unpack
+from typing import Any, Literal, NamedTuple, TypedDict, Unpack
 
 from ._base import BaseClient, Cost, Decision, Decisions, RequestError
 from ._calls import Call
@@ -17,12 +17,14 @@ class Limit:
     priority: str | OfRequest | None = None
     used: Callable[[Any], Cost | None] | None = None
     skip: _Skip = ()
+    suffix: str | None = None
+    headers: bool = True
 
 class Options(TypedDict, total=False):
     limits: Iterable[Limit] | None
     skip: _Skip
     headers: bool
-    x_ratelimit: bool
+    x_ratelimit: bool | Literal["unix"]
     refusal: Callable[[Any, Decisions], object] | None
     serverless: bool
     route: OfRequest | None

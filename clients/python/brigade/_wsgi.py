@@ -6,7 +6,9 @@ from typing import Any
 
 from ._arrivals import ENTERED
 from ._calls import Call, end_calls, is_serverless, report_first_byte
+from ._limit_headers import with_sets
 from ._outcomes import BUSY
+from ._route_limits import ADMISSIONS
 
 CALLS = "brigade.calls"  # in a request's environ: a list with a Call for each limit that wants to know the end
 
@@ -31,6 +33,8 @@ class EndsCalls:
                 call.status = int(status[:3])
                 if ("Brigade-Reason", BUSY) in headers:
                     call.outcome = "ignore"
+            for verdict in environ.get(ADMISSIONS, ()):  # an after_request function, as of another limiter, may have set its own
+                headers = list(with_sets(headers, verdict))
             return start_response(status, headers, *rest)
 
         try:

@@ -24,6 +24,7 @@ from ._django_visits import Visit, begin_anyway, server_loop
 from ._exemptions import is_preflight
 from ._gated_requests import CURRENT, GATED, GatedRequest
 from ._http import HttpLimit, Verdict
+from ._limit_headers import put_sets, without_sets
 from ._loop_lag import lag_of
 from ._outcomes import BUSY, POOL_BUSY, outcome_of_error
 from ._refusal_pages import verdict_with
@@ -107,8 +108,9 @@ class RateLimit(HttpLimit):
             end_calls(verdict.calls, error)
             raise
         report_first_byte(verdict.calls)
-        for name, value in verdict.headers.items():
+        for name, value in without_sets(verdict.headers):
             response.headers[name] = value
+        put_sets(response.headers, verdict)
         headers_complete_it = request.method == "HEAD" or response.status_code in (204, 304)
         if verdict.calls and response.streaming and not (self._serverless and headers_complete_it):
             if self._serverless:  # its last byte must not complete it

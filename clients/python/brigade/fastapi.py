@@ -24,6 +24,7 @@ from ._calls import is_serverless, must_flush, report_first_byte
 from ._exemptions import is_preflight, skips
 from ._gated_requests import CURRENT, GATED, GatedRequest
 from ._http import HttpLimit
+from ._limit_headers import with_asgi_sets, without_sets
 from ._outcomes import BUSY
 from ._route_limits import ADMISSIONS, Reserving, note_verdict
 
@@ -332,8 +333,10 @@ def _routed_path(scope):
 def _adding(verdicts, send):
     async def send_with_headers(message):
         if message["type"] in ("http.response.start", "websocket.accept", "websocket.http.response.start"):
-            lines = [(name.lower().encode(), value.encode()) for verdict in verdicts for name, value in verdict.headers.items()]
-            message = {**message, "headers": [*(message.get("headers") or ()), *lines]}
+            lines = list(message.get("headers") or ())
+            for verdict in verdicts:
+                lines = with_asgi_sets(lines, verdict) + [(name.lower().encode(), value.encode()) for name, value in without_sets(verdict.headers)]
+            message = {**message, "headers": lines}
         await send(message)
 
     return send_with_headers

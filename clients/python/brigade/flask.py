@@ -20,6 +20,7 @@ from ._calls import end_calls, report_first_byte
 from ._exemptions import is_preflight
 from ._flask_gates import expect_requests, serve_gated
 from ._http import HttpLimit, Verdict
+from ._limit_headers import put_sets, without_sets
 from ._outcomes import BUSY, outcome_of_error
 from ._route_limits import Reserving, note_verdict, require_view
 from ._uploads import discard_upload
@@ -91,7 +92,8 @@ class RateLimit(HttpLimit):
 
         @after_this_request
         def add_headers(response):
-            response.headers.extend(verdict.headers)
+            response.headers.extend(without_sets(verdict.headers))
+            put_sets(response.headers, verdict)
             return response
 
         return None
