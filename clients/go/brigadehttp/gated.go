@@ -77,8 +77,14 @@ func answerPanic(cause any, response *watchedResponse) {
 
 // refuseGated keeps the handler's headers, except those that describe its body, or a bill that is refunded.
 func (g *gate) refuseGated(response *watchedResponse, r *http.Request, encoding []string) {
-	for _, name := range []string{"Content-Length", "Content-Encoding", "ETag", "RateLimit", "RateLimit-Policy", xLimit, xRemaining, xReset} {
+	for _, name := range []string{"Content-Length", "Content-Encoding", "ETag", "RateLimit", "RateLimit-Policy"} {
 		response.Header().Del(name)
+	}
+	response.sets = nil
+	for name := range response.Header() {
+		if column, _ := columnOf(name); column >= 0 {
+			delete(response.Header(), name)
+		}
 	}
 	if encoding != nil {
 		response.Header()["Content-Encoding"] = encoding

@@ -48,6 +48,11 @@ type Limit struct {
 	// What this limit does not count, as in Options.
 	Skip   []string
 	SkipIf func(*http.Request) bool
+
+	// Suffix, such as "-tokens", gives it X-RateLimit-Limit-tokens, -Remaining-tokens and -Reset-tokens in place of the plain set,
+	// also without Options.XRateLimit.
+	Suffix    string
+	NoHeaders bool // RateLimit, RateLimit-Policy and X-RateLimit-* leave it out
 }
 
 // Options of a middleware. Only Limits is needed.
@@ -57,6 +62,8 @@ type Options struct {
 	SkipIf     func(*http.Request) bool
 	NoHeaders  bool // responses get no RateLimit and RateLimit-Policy
 	XRateLimit bool // responses get X-RateLimit-Limit, -Remaining and -Reset
+	// XRateLimitUnix is XRateLimit with -Reset as a Unix time in seconds.
+	XRateLimitUnix bool
 	// Refusal returns the body of a refusal: a string, or what JSON can hold. If it returns nil or fails, the usual one is sent.
 	// Or it returns an http.Handler, whose response gets the limit's headers, and the refusal's status in place of 200.
 	Refusal func(*http.Request, brigade.Decisions) any
@@ -81,11 +88,17 @@ func RouteLimit(client *brigade.Client, limit string, key func(*http.Request) st
 	return New(client, Options{Limits: []Limit{{Name: limit, Key: key}}, ForRoute: true})
 }
 
-// New asks all limits together before each request. It panics if there are none.
+// New asks all limits together before each request. It panics if there are none, or if a suffix is malformed.
 func New(client *brigade.Client, options Options) func(http.Handler) http.Handler {
 	if len(options.Limits) == 0 {
 		panic("brigadehttp: expected at least one limit")
 	}
+	for _, limit := range options.Limits {
+		if limit.Suffix != "" && !suffixForm.MatchString(limit.Suffix) {
+			panic("brigadehttp: limit " + limit.Name + ": expected a suffix such as -tokens: a hyphen, and 1 to 32 letters, digits or hyphens")
+		}
+	}
+	options.XRateLimit = options.XRateLimit || options.XRateLimitUnix
 	options.Serverless = options.Serverless || os.Getenv("AWS_LAMBDA_FUNCTION_NAME") != ""
 	if options.ForRoute {
 		hasRouteLimits.Store(true)
@@ -145,9 +158,9 @@ func (l Limit) partOf(r *http.Request, key string) brigade.Part {
 }
 
 func (g *gate) guard(limits []Limit, exemptsKeyless bool, arrival *brigade.Arrival, next http.Handler, w http.ResponseWriter, r *http.Request) {
-	parts := make([]brigade.Part, 0, len(limits))
+	parts, counted := make([]brigade.Part, 0, len(limits)), make([]*Limit, 0, len(limits))
 	var exempt []Limit
-	for _, limit := range limits {
+	for i, limit := range limits {
 		if skips(limit.Skip, limit.SkipIf, r) {
 			continue
 		}
@@ -156,6 +169,7 @@ func (g *gate) guard(limits []Limit, exemptsKeyless bool, arrival *brigade.Arriv
 			exempt = append(exempt, limit)
 			continue
 		}
+		counted = append(counted, &limits[i])
 		// A node would reject it, and the visitor, who may have chosen it, would pass.
 		if parts = append(parts, limit.partOf(r, key)); !isCost(parts[len(parts)-1].Cost) {
 			g.complain(errors.New("expected a cost from 0 to 1e12"))
@@ -169,11 +183,12 @@ func (g *gate) guard(limits []Limit, exemptsKeyless bool, arrival *brigade.Arriv
 	if len(parts) == 0 {
 		next.ServeHTTP(w, r)
 	} else {
-		g.decide(parts, arrival, next, w, r)
+		g.decide(counted, parts, arrival, next, w, r)
 	}
 }
 
-func (g *gate) decide(parts []brigade.Part, arrival *brigade.Arrival, next http.Handler, w http.ResponseWriter, r *http.Request) {
+func (g *gate) decide(limits []*Limit, parts []brigade.Part, arrival *brigade.Arrival, next http.Handler, w http.ResponseWriter,
+	r *http.Request) {
 	if !fit(parts) {
 		g.refuse(w, r, brigade.Decisions{Decided: true, RetryAfterMs: -2})
 		return
@@ -200,14 +215,7 @@ func (g *gate) decide(parts []brigade.Part, arrival *brigade.Arrival, next http.
 		}
 		mustEnd = mustEnd || running[i] != nil
 	}
-	for name, value := range decisions.Headers {
-		if !g.NoHeaders && decisions.Reason != serverBusy {
-			w.Header().Add(name, value)
-		}
-	}
-	if g.XRateLimit && decisions.Reason != serverBusy {
-		setXRateLimit(w.Header(), decisions)
-	}
+	sets := g.showLimits(w.Header(), limits, decisions)
 	var held *heldEnd
 	if g.Serverless {
 		held = holdEnd(w, r)
@@ -220,9 +228,10 @@ func (g *gate) decide(parts []brigade.Part, arrival *brigade.Arrival, next http.
 	}
 	switch {
 	case !decisions.Admitted:
-		g.refuse(w, r, decisions)
-	case mustEnd || pool.HasGates.Load():
-		g.serve(parts, running, next, &watchedResponse{ResponseWriter: w, held: held}, r)
+		tellOuter(r, sets)
+		g.refuse(&watchedResponse{ResponseWriter: w, sets: sets, onHead: func() {}}, r, decisions)
+	case mustEnd || sets != nil || pool.HasGates.Load():
+		g.serve(parts, running, next, &watchedResponse{ResponseWriter: w, held: held, sets: sets}, r)
 	default:
 		next.ServeHTTP(w, r)
 	}

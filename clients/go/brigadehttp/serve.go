@@ -18,7 +18,7 @@ const buffered = 4096
 
 // serve runs the handler, and ends its request when the handler returns or panics.
 func (g *gate) serve(parts []brigade.Part, running []*brigade.Running, next http.Handler, response *watchedResponse, r *http.Request) {
-	costs, returned := &usedCosts{parts: parts, running: running, isTold: make([]atomic.Bool, len(parts))}, false
+	costs, returned := &usedCosts{response: response, parts: parts, running: running, isTold: make([]atomic.Bool, len(parts))}, false
 	noteRefusal := func() { // of a gate, if the handler could not do without a place
 		if response.gated.IsRefused() && (response.status >= http.StatusBadRequest || response.status == 0 && !returned) {
 			costs.isRefused.Store(true)
@@ -33,6 +33,7 @@ func (g *gate) serve(parts []brigade.Part, running []*brigade.Running, next http
 	inner := costs.with(r)
 	defer func() {
 		copyBack(r, inner)
+		response.mergeSets() // the server or an earlier middleware may begin the response
 		noteRefusal()
 		isRefused := costs.isRefused.Load()
 		hasFailed := response.status >= http.StatusInternalServerError || response.status == 0 && !returned
@@ -105,6 +106,9 @@ type watchedResponse struct {
 	headSent sync.Once
 	written  int
 
+	sets       []limitSet               // until the response begins
+	refusalSet atomic.Pointer[limitSet] // of a later middleware
+
 	gated      *pool.Request // nil: the process has no gate
 	refuse     func()        // writes the refusal; nil: another middleware does, or it is done
 	isReplaced bool
@@ -115,6 +119,7 @@ func (w *watchedResponse) note(status int) {
 		w.gated.IsOver.Store(true)
 	}
 	if w.status == 0 {
+		w.mergeSets()
 		if w.status = status; w.held != nil {
 			w.held.begin(status)
 		}
