@@ -1,6 +1,5 @@
 """In every language, one call of a client package is charged at most once, is billed as it was served, and leaves no slot behind."""
 
-import contextlib
 import itertools
 import re
 import shutil
@@ -14,7 +13,7 @@ from lib.client_cases import CASES
 from lib.decisions import peek
 from lib.faulty_relay import Relays
 from lib.language_drivers import DRIVERS, ROOT
-from lib.nodes import HOST, PATIENCE, ask, cluster, until
+from lib.nodes import HOST, PATIENCE, ask, until
 
 BURST = 1000
 COST = 100  # far more than a limit refills during a test
