@@ -27,22 +27,25 @@ final class Asking<T> {
     private final List<Node> nodes;
     private final Command<T> command;
     private final Executor executor;
+    private final Runnable onUnconfirmed;
     private final CompletableFuture<T> result = new CompletableFuture<>();
     private final long begun = now();
     private final long closings;
     private final Waiter waiter; // null unless it waits
     private Attempt undecided; // the latest that may have arrived
+    private OwnAnswers.Answer own; // null unless the client itself has answered
     private Rejections rejections = new Rejections(); // of this round
     private long ends;
     private int at;
     private boolean lacksRoom; // it waits, and this round has met a shortage
     private volatile Connection.Sent awaited;
 
-    private Asking(Cluster cluster, List<Node> nodes, Command<T> command, Executor executor) {
+    private Asking(Cluster cluster, List<Node> nodes, Command<T> command, Executor executor, Runnable onUnconfirmed) {
         this.cluster = cluster;
         this.nodes = new ArrayList<>(nodes);
         this.command = command;
         this.executor = executor;
+        this.onUnconfirmed = onUnconfirmed;
         this.closings = cluster.closings();
         this.ends = Math.max(now() + command.timeout(), WARM);
         this.waiter = command.effect().waiting() > 0 ? new Waiter(cluster, this, command) : null;
@@ -50,7 +53,12 @@ final class Asking<T> {
 
     /** The executor completes the result. Whoever completes it first cancels the command. */
     static <T> CompletableFuture<T> start(Cluster cluster, List<Node> nodes, Command<T> command, Executor executor) {
-        Asking<T> asking = new Asking<>(cluster, nodes, command, executor);
+        return start(cluster, nodes, command, executor, () -> { });
+    }
+
+    /** {@code onUnconfirmed} runs whenever a node may have got the command, but has not told its effect. */
+    static <T> CompletableFuture<T> start(Cluster cluster, List<Node> nodes, Command<T> command, Executor executor, Runnable onUnconfirmed) {
+        Asking<T> asking = new Asking<>(cluster, nodes, command, executor, onUnconfirmed);
         asking.result.whenComplete((value, error) -> asking.cancel());
         if (asking.waits()) {
             asking.waiter.start();
@@ -187,7 +195,7 @@ final class Asking<T> {
             words.addAll(attempt.arrival().words());
             cluster.noteArrival(turn.node());
         }
-        if (cluster.own().needsTerms(attempt.parts())) {
+        if (cluster.own().needsTerms(attempt.parts()) || cluster.limits().needsTraits(attempt.parts())) {
             words.add("TERMS");
         }
         return words;
@@ -215,6 +223,9 @@ final class Asking<T> {
         if (turn.attempt() != null && mayHaveArrived(told)) {
             giveUp();
             undecided = told instanceof Silence ? turn.attempt() : turn.attempt().answered(told);
+        }
+        if (told instanceof Silence lost && lost.sent() || told instanceof Failure failed && failed.isTransient()) {
+            onUnconfirmed.run();
         }
         if (told == Connection.SHORTAGE) {
             cluster.warnOfShortage();
@@ -323,47 +334,57 @@ final class Asking<T> {
     }
 
     /** {@code local} is what the local rates have admitted at the turn of a call that waits, or null. */
-    void complete(Node node, Object answer, Decisions local) {
+    void complete(Node node, Object answer, OwnAnswers.Answer local) {
         boolean isCharge = OwnAnswers.isCharge(command.effect().parts());
+        own = local;
         if (answer == null && result.isDone() && !isCharge) {
+            callOff();
             giveUp();
             return;
         }
-        T read = command.read().apply(node, answer == null && command.isDecision() ? answerAlone(local) : answer);
-        @SuppressWarnings("unchecked") // only an acquire of several limits is refundable
-        T value = answer != null && command.effect().refundable() ? (T) cluster.keep(undecided, (Decisions) read) : read;
+        T read = command.read().apply(node, answer == null && command.isDecision() ? answerAlone() : answer);
         if (answer != null) {
             cluster.decided(command.target().limit());
+            cluster.limits().learn(command.effect().parts(), answer);
             cluster.own().learn(command.effect().parts(), answer);
         }
+        @SuppressWarnings("unchecked") // only an acquire of several limits is refundable
+        T value = answer != null && command.effect().refundable() ? (T) cluster.settlements().keep(undecided, (Decisions) read) : read;
         Attempt last = undecided;
         executor.execute(() -> {
             if (!result.complete(value) && last != null && !isCharge) { // it was cancelled just now
+                callOff();
                 cluster.giveUp(last);
                 cluster.reports().addUnheard(node, last, answer);
             }
         });
     }
 
-    private Decisions answerAlone(Decisions local) {
+    private void callOff() {
+        if (own != null) {
+            own.callOff();
+        }
+    }
+
+    private Decisions answerAlone() {
         List<Request> parts = command.effect().parts();
         boolean isCharge = OwnAnswers.isCharge(parts);
         boolean wasClosed = isClosing();
-        if (lacksRoom && undecided == null && !isCharge && !wasClosed && local == null) {
+        if (lacksRoom && undecided == null && !isCharge && !wasClosed && own == null) {
             return OwnAnswers.queueFull(parts);
         }
-        Decisions own = cluster.own().answer(parts, command.effect().undecided(), wasClosed, local);
+        own = cluster.own().answer(parts, command.effect().undecided(), wasClosed, own);
         if (!wasClosed && !result.isDone()) {
-            cluster.warnOfUndecided(own.results().get(0));
+            cluster.warnOfUndecided(own.decisions().results().get(0));
         }
-        if (parts.isEmpty() || !own.admitted() && !isCharge) {
+        if (parts.isEmpty() || !own.decisions().admitted() && !isCharge) {
             giveUp();
-            return own;
+            return own.decisions();
         }
         if (undecided == null) {
-            undecided = cluster.unsent(parts, waits() ? now() : begun).refundable(command.effect().refundable());
+            undecided = Attempt.unsent(parts, waits() ? now() : begun).refundable(command.effect().refundable());
         }
-        return cluster.serve(undecided, own.results());
+        return cluster.settlements().serve(undecided, own);
     }
 
     Void fail(Throwable error) {

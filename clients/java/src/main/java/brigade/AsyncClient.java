@@ -1,5 +1,6 @@
 package brigade;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -63,9 +64,19 @@ public final class AsyncClient implements AutoCloseable {
         return cluster.decide(commands.acquireAll(List.copyOf(requests), arrival, false), executor);
     }
 
-    CompletableFuture<Decisions> acquireRefundable(List<Request> requests, Arrival arrival) {
-        List<Request> parts = requests.stream().map(one -> one.reserve(one.reserve() || cluster.limits().needsReservation(one.limit()))).toList();
+    CompletableFuture<Decisions> acquireRefundable(List<Request> requests, Arrival arrival, boolean mayBeRefused) {
+        List<Request> parts = new ArrayList<>(requests.size());
+        for (Request one : requests) {
+            cluster.limits().track(one.limit());
+            parts.add(cluster.limits().needsReservation(one.limit(), mayBeRefused) ? one.reserve(true) : one);
+        }
         return cluster.decide(commands.acquireAll(parts, arrival, true), executor);
+    }
+
+    /** For a call that {@link #beginCall} will track. */
+    CompletableFuture<Decision> acquireTracked(Request request) {
+        cluster.limits().track(request.limit());
+        return acquire(request);
     }
 
     boolean wantsArrival(String limit) {
@@ -90,16 +101,16 @@ public final class AsyncClient implements AutoCloseable {
 
     /** A settlement goes on if its future is cancelled. */
     public CompletableFuture<Settlement> settle(Decision decision, double cost, Outcome outcome) {
-        return cluster.settle(decision, cost, outcome).whenCompleteAsync((value, error) -> { }, executor);
+        boolean isRepeat = !cluster.settlements().close(decision);
+        return cluster.settlements().settle(decision, cost, outcome, isRepeat).whenCompleteAsync((value, error) -> { }, executor);
     }
 
     public CompletableFuture<Long> renew(Decision decision) {
-        if (decision.reservation() == null) {
-            return CompletableFuture.completedFuture(0L);
-        }
-        Command<Long> command = new Command<>(List.of("BRIGADE.RENEW", decision.reservation()), Command.SETTLING, Command.Target.NONE,
-                Command.Effect.NONE, (node, answer) -> answer == null ? 0 : (Long) answer);
-        return Asking.start(cluster, cluster.awake(cluster.inOrder(node -> node.address().equals(decision.node()), true)), command, executor);
+        return cluster.settlements().renew(decision, null, executor);
+    }
+
+    public CompletableFuture<Long> renew(Decision decision, double cost) {
+        return cluster.settlements().renew(decision, cost, executor);
     }
 
     public CompletableFuture<Long> pause(String limit, long forMs) {
@@ -118,7 +129,7 @@ public final class AsyncClient implements AutoCloseable {
     /** As {@link Client#call}. The call lasts until the future of its work completes. Cancelling the result cancels that future. */
     public <T> CompletableFuture<T> call(Request request, Function<Running, CompletableFuture<T>> work) {
         CompletableFuture<T> result = new CompletableFuture<>();
-        CompletableFuture<Decision> asked = acquire(request);
+        CompletableFuture<Decision> asked = acquireTracked(request);
         result.whenComplete((value, error) -> asked.cancel(false));
         asked.thenApply(decision -> beginCall(request, decision)).thenAccept(running -> {
             if (result.isDone()) {
@@ -174,11 +185,12 @@ public final class AsyncClient implements AutoCloseable {
 
     public Decisions undecidedAll(List<Request> requests) {
         List<Request> parts = List.copyOf(requests);
-        Decisions own = cluster.own().answer(parts, commands.undecided(), false, null);
+        OwnAnswers.Answer answer = cluster.own().answer(parts, commands.undecided(), false, null);
+        Decisions own = answer.decisions();
         if (!own.admitted() || parts.isEmpty()) {
             return Decisions.of(own.refusedBy(), own.results().get(0));
         }
-        return cluster.serve(cluster.unsent(parts, Background.now()), own.results());
+        return cluster.settlements().serve(Attempt.unsent(parts, Background.now()), answer);
     }
 
     public Options options() {

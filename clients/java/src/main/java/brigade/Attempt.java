@@ -18,6 +18,7 @@ final class Attempt {
     private volatile long sent;
     private volatile boolean isServed;
     private volatile boolean isRefundable;
+    private volatile boolean wasLost;
     private volatile Object answer;
     private List<Job> calls = List.of();
 
@@ -26,6 +27,11 @@ final class Attempt {
         this.sent = sent;
         this.namesSlot = namesSlot;
         this.arrival = arrival;
+    }
+
+    /** Stands for an acquire that no node has got. */
+    static Attempt unsent(List<Request> parts, long begun) {
+        return new Attempt(parts, begun, false, null).answered(new Resp.Failure("UNAVAILABLE"));
     }
 
     private static byte[] randomBytes() {
@@ -86,7 +92,13 @@ final class Attempt {
 
     Attempt answered(Object value) {
         answer = value;
+        wasLost |= value instanceof Connection.Silence;
         return this;
+    }
+
+    /** Whether its answer counted as lost, so that its slots were freed by their name. The answer may have come since. */
+    boolean wasLost() {
+        return wasLost;
     }
 
     /** One for each part, once nobody waits for the answer. */

@@ -20,6 +20,8 @@ final class Backlog {
     private static final long REPEATED = SECOND;
     // For so long, the answer `no_quota` stands for later calls, too.
     private static final long NO_QUOTA = SECOND;
+    // A running call goes on as a new one after so many renewals, which are five minutes.
+    private static final int PACES_MAX = 10;
     private static final int BYTES_MAX = 32 << 20;
 
     private final Map<String, Job> jobs = new LinkedHashMap<>();
@@ -43,8 +45,9 @@ final class Backlog {
         return reasons;
     }
 
-    void settle(List<String> words, long now) {
-        add(new Job(words, now), now);
+    /** {@code isRepeat}: an earlier settlement may have arrived. */
+    void settle(List<String> words, boolean isRepeat, long now) {
+        add(new Job(words, isRepeat, now), now);
     }
 
     /** A second call for an attempt replaces the first. */
@@ -53,18 +56,11 @@ final class Backlog {
         attempt.calls().forEach(call -> add(call, now));
     }
 
-    /** For a refundable part that a strict limit has admitted. Unless it is reserved, returns a name by which end can take it back. */
-    String keep(Attempt attempt, int index, long now) {
-        Job call = new Job(attempt, index, now);
-        if (call.reservation() == null) {
-            call.hold(now);
-            add(call, now);
-            return call.name();
-        }
-        if (limits.assumeNoWindow(call.limit())) {
-            add(Job.askingForWindow(attempt.parts().get(index), now), now);
-        }
-        return null;
+    /** For a refundable part that a strict quota has admitted without a reservation. */
+    void takeBack(Attempt attempt, int index, long now) {
+        Job call = new Job(attempt.served(true), index, now);
+        call.end(0.0, Outcome.IGNORE, now);
+        add(call, now);
     }
 
     /** Takes an answer that nobody waits for, or a silence if it is lost. */
@@ -73,7 +69,7 @@ final class Backlog {
         if (answer instanceof Silence && attempt.namesSlot()) {
             for (Request part : attempt.parts()) {
                 List<String> words = List.of("BRIGADE.SETTLE", "SLOT", attempt.name(), Words.of(part.limit()), Words.key(part.key()), "SECRET");
-                settle(part.secret() ? words : words.subList(0, words.size() - 1), now);
+                settle(part.secret() ? words : words.subList(0, words.size() - 1), false, now);
             }
         }
         // A second report would add to a plain quota's error.
@@ -90,16 +86,44 @@ final class Backlog {
     }
 
     /** The call runs until {@link #end}. */
-    void hold(String name, long now) {
-        if (jobs.containsKey(name)) {
-            jobs.get(name).hold(now);
+    void hold(Job call, long now) {
+        if (has(call)) {
+            call.hold(now);
         }
     }
 
-    void end(String name, double cost, Outcome outcome, long now) {
-        if (jobs.containsKey(name)) {
-            jobs.get(name).end(cost, outcome, now);
+    /**
+     * Notes a running call's cost so far, unless that is null, and returns the job that now stands for the call. A report must arrive
+     * within ten minutes of its acquire, so a long call is taken back, and goes on as a new one.
+     */
+    Job renew(Job call, Double cost, long now) {
+        if (!has(call) || !call.isHeld()) {
+            return call;
         }
+        call.setCost(cost);
+        if (now - call.since() < PACES_MAX * Renewals.pace()) {
+            return call;
+        }
+        Job next = call.successor(call.cost(), now);
+        call.end(0.0, Outcome.IGNORE, now);
+        add(next, now);
+        return next;
+    }
+
+    /** If the call was reported meanwhile, what it has cost beyond that is a new one. */
+    void end(Job call, double cost, Outcome outcome, long now) {
+        if (has(call) && call.end(cost, outcome, now)) {
+            return;
+        }
+        if (call.reserves() && cost > call.cost()) {
+            Job rest = call.successor(cost - call.cost(), now);
+            rest.end(null, outcome, now);
+            add(rest, now);
+        }
+    }
+
+    private boolean has(Job job) {
+        return jobs.get(job.name()) == job;
     }
 
     void endAll(long now) {
@@ -113,7 +137,7 @@ final class Backlog {
 
     /** Makes them due, and returns whether any is left. Unless it awaits late answers, they count as lost. */
     boolean hurry(List<Job> urgent, long now, boolean awaits) {
-        List<Job> left = urgent.stream().filter(job -> jobs.get(job.name()) == job && !words(job, now).isEmpty()).toList();
+        List<Job> left = urgent.stream().filter(job -> has(job) && !words(job, now).isEmpty()).toList();
         for (Job job : left) {
             if (job.unanswered() != null) {
                 if (!awaits) {
@@ -143,7 +167,7 @@ final class Backlog {
 
     /** The command to send, which may be empty. Any other needs a call of {@link #answered}. */
     List<String> take(Job job, long now) {
-        List<String> words = job.isDue(now) && jobs.get(job.name()) == job ? words(job, now) : List.of();
+        List<String> words = job.isDue(now) && has(job) ? words(job, now) : List.of();
         if (!words.isEmpty()) {
             job.leave();
         }
@@ -162,17 +186,17 @@ final class Backlog {
         } else if (answer instanceof String) {
             noQuota.remove(job.limit());
         }
-        if (answer instanceof String result) {
-            limits.noteWindow(job.limit(), !result.equals("no_quota"));
-        }
         boolean isFinal = !(isDoubted || answer instanceof Silence || answer == Connection.UNSENT
-                || List.of("UNAVAILABLE", "UNCERTAIN", "TRYAGAIN").contains(code));
-        if (!job.isUnderWay() || jobs.get(job.name()) != job) { // its late answer has come meanwhile, or it was dropped
+                || answer instanceof Failure failed && failed.isTransient());
+        if (!job.isUnderWay() || !has(job)) { // its late answer has come meanwhile, or it was dropped
             return isFinal;
         }
         if (!isFinal) {
+            if (!isDoubted && answer != Connection.UNSENT) {
+                job.noteUnconfirmed();
+            }
             add(job, isDoubted ? now : now + REPEATED);
-        } else if (code.isEmpty() || code.equals("CONFLICT") || text.contains("no such reservation")) {
+        } else if (code.isEmpty() || Settlements.hasEnded(code, text) && job.isRepeat()) {
             remove(job);
         } else {
             drop(job, text, now);

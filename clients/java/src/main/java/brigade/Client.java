@@ -71,11 +71,16 @@ public final class Client implements AutoCloseable {
     }
 
     /**
-     * The same, for a request that something later may still refuse. {@code used(0)} then takes it back from each quota, and from each
-     * rate that takes an hour or more to refill. All but strict quotas need a settlement for each request.
+     * The same, for a request that something later may still refuse. {@code used(0)} then takes it back from each quota and sliding window,
+     * and from each rate that takes an hour or more to refill. All but strict quotas need a settlement for each request.
      */
     public Decisions acquireRefundable(List<Request> requests, Arrival arrival) {
-        return Futures.await(direct.acquireRefundable(requests, arrival));
+        return acquireRefundable(requests, arrival, true);
+    }
+
+    /** Unless the request may be refused, only {@link Running#failed} can take it back, and only from strict and shared quotas. */
+    public Decisions acquireRefundable(List<Request> requests, Arrival arrival, boolean mayBeRefused) {
+        return Futures.await(direct.acquireRefundable(requests, arrival, mayBeRefused));
     }
 
     /** Whether the limit has shown that it may have ceilings. */
@@ -99,7 +104,7 @@ public final class Client implements AutoCloseable {
     }
 
     /**
-     * Gives back what the real cost leaves of a reservation. It does nothing if the decision has none. The cost of an undecided
+     * Replaces the estimate of a reservation by its real cost. It does nothing if the decision has none. The cost of an undecided
      * call is reported in the background, and a settlement that no node takes is repeated there.
      */
     public Settlement settle(Decision decision, double cost) {
@@ -110,9 +115,14 @@ public final class Client implements AutoCloseable {
         return Futures.join(direct.settle(decision, cost, outcome));
     }
 
-    /** Keeps a slot for another {@code hold}. Returns that in milliseconds, or 0 if there is no slot or no node confirmed it. */
+    /** Keeps a slot or a reservation. Returns for how many milliseconds, or 0 if there is none or no node confirmed it. */
     public long renew(Decision decision) {
         return Futures.await(direct.renew(decision));
+    }
+
+    /** Also tells the call's total cost so far. A call that is never settled is billed the last such cost. */
+    public long renew(Decision decision, double cost) {
+        return Futures.await(direct.renew(decision, cost));
     }
 
     /**
@@ -137,12 +147,12 @@ public final class Client implements AutoCloseable {
     }
 
     /**
-     * Acquires, runs the work while it renews the slot, and tells the limit how the work ended.
+     * Acquires, runs the work while it renews the slot or reservation, and tells the limit how the work ended.
      *
      * @throws RefusedException if the limit does not admit the call
      */
     public <T, E extends Exception> T call(Request request, Work<T, E> work) throws E {
-        Running running = direct.beginCall(request, acquire(request));
+        Running running = direct.beginCall(request, Futures.await(direct.acquireTracked(request)));
         Throwable thrown = null;
         try {
             return work.run(running);

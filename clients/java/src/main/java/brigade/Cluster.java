@@ -16,7 +16,6 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 
@@ -35,6 +34,8 @@ final class Cluster {
     private final AtomicLong pools = new AtomicLong();
     private final Courier courier;
     private final Reports reports = new Reports(this);
+    private final Settlements settlements = new Settlements(this);
+    private final Renewals renewals = new Renewals();
     private final RareWarning warning = new RareWarning();
     private final RareWarning shortage = new RareWarning();
 
@@ -67,6 +68,14 @@ final class Cluster {
 
     Reports reports() {
         return reports;
+    }
+
+    Settlements settlements() {
+        return settlements;
+    }
+
+    Renewals renewals() {
+        return renewals;
     }
 
     Counts counts() {
@@ -200,40 +209,8 @@ final class Cluster {
         });
     }
 
-    /** Asks the node that issued the reservation first. It cannot be cancelled. */
-    CompletableFuture<Settlement> settle(Decision decision, double cost, Outcome outcome) {
-        if (decision.call() != null) {
-            courier.change(backlog -> backlog.end(decision.call(), cost, outcome == null ? Outcome.OK : outcome, now()));
-        }
-        if (decision.reservation() == null) {
-            return completedFuture(Settlement.NONE);
-        }
-        List<String> words = new ArrayList<>(List.of("BRIGADE.SETTLE", decision.reservation(), Words.cost(cost)));
-        if (outcome != null) {
-            Collections.addAll(words, "OUTCOME", outcome.word());
-        }
-        List<Node> order = nodes.stream().sorted(Comparator.comparing(node -> !node.address().equals(decision.node()))).toList();
-        return awaitedAtClose(Asking.start(this, awake(order), Command.plain(words, Effect.NONE), Runnable::run).handle((answer, error) -> {
-            if (answer instanceof List<?> fields) {
-                return new Settlement(true, (Long) fields.get(0), (Long) fields.get(1));
-            }
-            if (error == null) {
-                courier.change(backlog -> backlog.settle(words, now()));
-                return Settlement.NONE;
-            }
-            RuntimeException wrong = Futures.unchecked(error);
-            if (wrong instanceof RequestException told
-                    && (told.code().equals("CONFLICT") || told.getMessage().contains("no such reservation"))) {
-                return Settlement.NONE;
-            }
-            unsettled.incrementAndGet();
-            throw wrong;
-        }));
-    }
-
-    /** Stands for an acquire that no node has got. */
-    Attempt unsent(List<Request> parts, long begun) {
-        return new Attempt(parts, begun, false, null).answered(new Resp.Failure("UNAVAILABLE"));
+    List<Node> issuerFirst(Decision decision) {
+        return nodes.stream().sorted(Comparator.comparing(node -> !node.address().equals(decision.node()))).toList();
     }
 
     /** Leaves an attempt to the backlog. Its call is not served. */
@@ -241,27 +218,8 @@ final class Cluster {
         courier.change(backlog -> backlog.giveUp(attempt.served(false), now()));
     }
 
-    /** Leaves an attempt to the backlog. Its call is served with these results, which get the backlog's names. */
-    Decisions serve(Attempt attempt, List<Decision> results) {
-        courier.change(backlog -> backlog.giveUp(attempt.served(true), now()));
-        return Decisions.own(null, IntStream.range(0, results.size())
-                .mapToObj(i -> results.get(i).of(attempt.parts().get(i), attempt.calls().get(i).name())).toList());
-    }
-
-    /** Lets a settlement take back what strict limits have admitted of a refundable attempt. */
-    Decisions keep(Attempt attempt, Decisions all) {
-        limits.notePolicy(all.headers().getOrDefault("RateLimit-Policy", ""));
-        List<Decision> results = new ArrayList<>(all.results());
-        for (int i = 0; i < results.size() && all.admitted(); i++) {
-            int index = i;
-            if (results.get(i).source().equals("strict") && limits.mayBeSlow(attempt.parts().get(i).limit())) {
-                courier.change(backlog -> results.set(index, results.get(index).named(backlog.keep(attempt.served(true), index, now()))));
-            }
-        }
-        return new Decisions(true, all.admitted(), all.retryAfterMs(), all.refusedBy(), all.reason(), List.copyOf(results), all.headers());
-    }
-
     void hear(Node node, Attempt attempt, Object answer) {
+        limits.learn(attempt.parts(), answer); // a reservation at a distant owner may always be late
         reports.addUnheard(node, attempt, answer);
         courier.change(backlog -> backlog.hear(attempt, answer, now()));
     }
@@ -271,7 +229,7 @@ final class Cluster {
         return awaitedAtClose(Asking.start(this, order, Command.plain(words, effect), Runnable::run));
     }
 
-    private <T> CompletableFuture<T> awaitedAtClose(CompletableFuture<T> answer) {
+    <T> CompletableFuture<T> awaitedAtClose(CompletableFuture<T> answer) {
         underWay.add(answer);
         answer.whenComplete((value, error) -> underWay.remove(answer));
         return answer;

@@ -98,7 +98,7 @@ final class Commands {
 
     /** Each limit's part of an acquire's answer. */
     static List<?> resultsOf(List<?> answer) {
-        return answer.get(4) instanceof List<?> each ? each : List.of(answer);
+        return answer.size() > 4 && answer.get(4) instanceof List<?> each ? each : List.of(answer);
     }
 
     private static void addAsking(List<String> words, Request request) {

@@ -57,10 +57,14 @@ final class Courier {
             }
         }
         if (!dropped.isEmpty()) {
-            warning.say("a settlement or the report of an undecided call was dropped, which a quota may miss: "
-                    + dropped.getLast() + " (" + unsettled.addAndGet(dropped.size()) + " so far)", closing);
+            countUnsettled(dropped.size(), dropped.getLast(), closing);
         }
         return result;
+    }
+
+    void countUnsettled(int count, String why, boolean closing) {
+        warning.say("a settlement or the report of an undecided call was dropped or had no effect, which a quota may miss: "
+                + why + " (" + unsettled.addAndGet(count) + " so far)", closing);
     }
 
     /** Calls that still run count at their estimate. */

@@ -24,6 +24,11 @@ public record Decision(boolean decided, boolean admitted, long remaining, long r
                 repeated, name);
     }
 
+    Decision retryingAfter(long millis) {
+        return new Decision(decided, admitted, remaining, millis, resetAfterMs, source, reservation, reason, node, wantsReport, cost,
+                repeated, call);
+    }
+
     /** This undecided answer, for a call that is served. */
     Decision of(Request request, String name) {
         return new Decision(decided, admitted, remaining, retryAfterMs, resetAfterMs, source, null, null, null, false, request.cost(),

@@ -33,6 +33,7 @@ final class Job {
     private long awaitedUntil;
     private long claimedUntil; // 0: it has ended
     private boolean isHeld;
+    private boolean isRepeat;
     private double cost;
     private Outcome outcome = Outcome.IGNORE;
     private long due;
@@ -40,11 +41,12 @@ final class Job {
     private int waits; // responses that it has held up
     private Node rejectedBy; // it may be out of date
 
-    Job(List<String> command, long now) {
+    Job(List<String> command, boolean isRepeat, long now) {
         this.name = UUID.randomUUID().toString();
         this.since = now;
         this.size = BYTES + command.get(command.size() - (command.lastIndexOf("SECRET") == command.size() - 1 ? 2 : 1)).length();
         this.command = command;
+        this.isRepeat = isRepeat;
     }
 
     Job(Attempt attempt, int index, long now) {
@@ -62,14 +64,13 @@ final class Job {
         this.cost = served ? part.cost() : 0;
     }
 
-    /** The report of a free call changes no bill, and its answer tells whether the limit has a window. */
-    static Job askingForWindow(Request part, long now) {
-        List<String> words = new ArrayList<>(List.of(REPORT, Words.of(part.limit()), "0", "CALL", UUID.randomUUID().toString()));
-        Collections.addAll(words, "AGE", "0", "COST", "0");
-        Words.addKey(words, part);
-        Job job = new Job(words, now);
-        job.limit = part.limit();
-        return job;
+    /** A held call of the same limit and key that begins now, and that no node has got. */
+    Job successor(double itsCost, long now) {
+        Attempt unsent = Attempt.unsent(List.of(attempt.parts().get(index)), now).served(true).refundable(attempt.isRefundable());
+        Job next = new Job(unsent, 0, now);
+        next.cost = itsCost;
+        next.isHeld = true;
+        return next;
     }
 
     String name() {
@@ -91,10 +92,36 @@ final class Job {
 
     /** Whether there may be nothing to settle. */
     boolean isGuess() {
-        return command != null && (command.get(1).equals("SLOT") || command.get(0).equals(REPORT));
+        return command != null && command.get(1).equals("SLOT");
     }
 
-    String reservation() {
+    /** Whether an earlier command may have ended its reservation. One with an id may be that of another call, too. */
+    boolean isRepeat() {
+        return isRepeat || copies > 1 || attempt != null && (attempt.wasLost() || !attempt.parts().get(index).id().isEmpty());
+    }
+
+    void noteUnconfirmed() {
+        isRepeat = true;
+    }
+
+    boolean isHeld() {
+        return isHeld;
+    }
+
+    boolean reserves() {
+        return attempt.parts().get(index).reserve();
+    }
+
+    double cost() {
+        return cost;
+    }
+
+    /** A null changes nothing. */
+    void setCost(Double told) {
+        cost = told == null ? cost : told;
+    }
+
+    private String reservation() {
         if (attempt.answer() instanceof List<?> fields && fields.size() > 4
                 && ((Long) fields.get(0) == 1 || attempt.parts().get(index).charge())) {
             return (String) (fields.get(4) instanceof List<?> each ? ((List<?>) each.get(index)).get(4) : fields.get(4));
@@ -130,15 +157,17 @@ final class Job {
         }
     }
 
-    /** A null cost keeps the estimate. */
-    void end(Double told, Outcome how, long now) {
-        if (isHeld || claimedUntil != 0 && copies == 0) {
+    /** A null cost keeps the estimate, or the last renewal's. Returns false if it is too late. */
+    boolean end(Double told, Outcome how, long now) {
+        boolean isOpen = isHeld || claimedUntil != 0 && copies == 0;
+        if (isOpen) {
             isHeld = false;
             claimedUntil = 0;
-            cost = told == null ? cost : told;
+            setCost(told);
             outcome = how;
             schedule(now);
         }
+        return isOpen;
     }
 
     /** Whether one more response should wait for it: its call has ended, and few responses have waited for it. */

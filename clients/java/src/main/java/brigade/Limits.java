@@ -1,24 +1,16 @@
 package brigade;
 
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.regex.Pattern;
 
 /** What a client has learned about its limits from their decisions. */
 final class Limits {
     /** CL.THROTTLE makes a limit of every set of numbers. Beyond this many, all are forgotten. */
     static final int KNOWN_MAX = 4096;
 
-    private static final int QUOTA_SECONDS = 3590;
-    private static final Pattern POLICY = Pattern.compile("\"([^\"]+)\";q=\\d+;w=(\\d+)");
-
-    // The answer to a slot's first renewal tells the limit's `hold`. For a while, that lets other slots wait longer.
-    static final long FIRST_RENEWAL = 250 * Background.MILLISECOND;
-    private static final long TRUSTED = 10 * Background.SECOND;
-
-    private record Told(long firstRenewal, long at) {
-    }
+    private static final long TRUSTED = 10 * Background.SECOND; // after so long, traits are asked for again
 
     private record Facts(String source, boolean lacksSlots) {
     }
@@ -26,42 +18,51 @@ final class Limits {
     private static final Facts UNKNOWN = new Facts("", false);
     private final Map<String, Facts> known = new ConcurrentHashMap<>();
     private final Set<String> adapting = ConcurrentHashMap.newKeySet(); // only declared limits can, so they are few
-    private final Map<String, Boolean> isSlow = new ConcurrentHashMap<>(); // it takes about an hour or more to refill, for any key so far
-    private final Map<String, Boolean> hasWindow = new ConcurrentHashMap<>(); // only the answer to a report tells
-    private final Map<String, Told> holds = new ConcurrentHashMap<>();
+    private final Set<String> tracked = ConcurrentHashMap.newKeySet(); // whose traits are needed
+    private final Map<String, Traits> traits = new ConcurrentHashMap<>();
 
-    /** Takes the largest number for a limit without slots. */
-    void noteHold(String limit, long hold) {
-        holds.put(limit, new Told(Math.min(hold / 3, TRUSTED), Background.now()));
+    /** Makes the limit's acquires ask for its traits. */
+    void track(String limit) {
+        if (!tracked.contains(limit)) {
+            if (tracked.size() >= KNOWN_MAX) {
+                tracked.clear();
+            }
+            tracked.add(limit);
+        }
     }
 
-    long firstRenewal(String limit) {
-        Told told = holds.get(limit);
-        return told != null && Background.now() - told.at() < TRUSTED ? told.firstRenewal() : FIRST_RENEWAL;
+    boolean needsTraits(List<Request> parts) {
+        for (Request part : parts) {
+            if (tracked.contains(part.limit()) && !(traitsOf(part.limit()) instanceof Traits told && Background.now() - told.heardAt() < TRUSTED)) {
+                return true;
+            }
+        }
+        return false;
     }
 
-    /** Whether a refund needs that, and is worth a settlement for each request. A ceiling may show no policy. */
-    boolean needsReservation(String limit) {
-        return mayBeSlow(limit) && !adapts(limit) && !(isStrict(limit) && hasWindow.getOrDefault(limit, false));
+    /** Takes the answer to an acquire. */
+    void learn(List<Request> parts, Object answer) {
+        List<?> each = !parts.isEmpty() && answer instanceof List<?> fields ? Commands.resultsOf(fields) : List.of();
+        for (int i = 0; i < each.size(); i++) {
+            if (Traits.of(each.get(i)) instanceof Traits told) {
+                traits.put(parts.get(i).limit(), told);
+            }
+        }
     }
 
-    boolean mayBeSlow(String limit) {
-        return isSlow.getOrDefault(limit, true);
+    /** The latest, however old. Null while they are unknown. */
+    Traits traitsOf(String limit) {
+        return traits.get(limit);
     }
 
-    /** Takes the header RateLimit-Policy. */
-    void notePolicy(String policy) {
-        POLICY.matcher(policy).results()
-                .forEach(item -> isSlow.merge(item.group(1), Double.parseDouble(item.group(2)) >= QUOTA_SECONDS, Boolean::logicalOr));
+    /** As {@link Traits#needsReservation}. A reservation is right for every kind of limit. */
+    boolean needsReservation(String limit, boolean mayBeRefused) {
+        return !(traitsOf(limit) instanceof Traits told) || told.needsReservation(mayBeRefused);
     }
 
-    /** Returns whether that was unknown. */
-    boolean assumeNoWindow(String limit) {
-        return hasWindow.putIfAbsent(limit, false) == null;
-    }
-
-    void noteWindow(String limit, boolean has) {
-        hasWindow.put(limit, has);
+    /** False if its traits say that it has no slots. */
+    boolean mayHold(String limit) {
+        return !(traitsOf(limit) instanceof Traits told) || told.hold() > 0;
     }
 
     /** Whether it has asked for a report, or a ceiling has refused. */

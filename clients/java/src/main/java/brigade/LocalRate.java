@@ -1,8 +1,11 @@
 package brigade;
 
+import static brigade.LocalBucket.ROUNDING;
+
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.SequencedMap;
+import java.util.function.DoubleConsumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -12,7 +15,6 @@ final class LocalRate {
 
     private static final int KEYS_MAX = 10_000; // that have a bucket, and as many that have terms of their own
     private static final int KEY_MAX = 128; // bytes of a key that is stored as it is
-    private static final double ROUNDING = 1e-9; // tokens that sums of fractions may lose
     private static final Pattern FORM = Pattern.compile(
             "(\\d+(?:\\.\\d+)?)(k?)(?: ?/ ?| per | every )(\\d*) ?(ms|s|m|h|d|w|(?:sec|second|min|minute|hr|hour|day|week)s?)");
     // By the first letter of a unit, except for ms.
@@ -21,18 +23,13 @@ final class LocalRate {
 
     private final String text;
     private final double share; // of the limit's terms; 0: the program has named a rate
-    private final SequencedMap<String, Bucket> buckets = new LinkedHashMap<>(); // the last was asked last
+    private final SequencedMap<String, LocalBucket> buckets = new LinkedHashMap<>(); // the last was asked last
     private final SequencedMap<String, Terms> ofKeys = new LinkedHashMap<>(); // as the nodes have told them, if they differ from the limit's
-    private Terms ofLimit = new Terms(1, 1);
+    private Terms ofLimit = new Terms(1, 1); // if it is blocked, the smallest of its keys
+    private Traits traits; // null while they are unknown
     private volatile Terms usual; // a share needs the limit's terms first
 
     private record Terms(double size, double perSecond) {
-    }
-
-    private static final class Bucket {
-        private double tokens = Double.POSITIVE_INFINITY;
-        private long filledAt;
-        private Terms terms;
     }
 
     LocalRate(String limit, String rate) {
@@ -58,36 +55,47 @@ final class LocalRate {
         return usual != null;
     }
 
-    /** {@code told} has the key's terms, and the limit's. */
-    void learn(String key, double[] told) {
-        ofLimit = new Terms(told[2], told[3]);
-        usual = share > 0 ? new Terms(share * told[2], share * told[3]) : usual;
+    /** {@code told} has the key's terms, and the limit's. The traits may be null. */
+    void learn(String key, double[] told, Traits ofNodes) {
+        Terms own = new Terms(told[0], told[1]);
+        boolean isBlocked = ofNodes != null && ofNodes.isBlocked();
+        ofLimit = isBlocked && traits != null && traits.isBlocked()
+                ? new Terms(Math.min(own.size(), ofLimit.size()), Math.min(own.perSecond(), ofLimit.perSecond())) : new Terms(told[2], told[3]);
+        traits = ofNodes;
+        usual = share > 0 ? new Terms(share * ofLimit.size(), share * ofLimit.perSecond()) : usual;
         ofKeys.remove(nameOf(key));
-        if (!ofLimit.equals(new Terms(told[0], told[1]))) {
-            put(ofKeys, nameOf(key), new Terms(told[0], told[1]));
+        if (isBlocked || !ofLimit.equals(own)) {
+            put(ofKeys, nameOf(key), own);
         }
     }
 
-    Decision take(Request request, long now) {
-        Bucket bucket = bucket(request.key(), now);
+    /** What {@link #take} would leave, or why it must not be called. */
+    Decision judge(Request request, long now) {
+        LocalBucket bucket = bucket(request.key(), now);
         double cost = request.cost();
         long retryAfterMs = -1;
         String reason = null;
-        if (!(cost >= 0 && cost <= bucket.terms.size() + ROUNDING)) {
+        if (!(cost >= 0 && cost <= bucket.size() + ROUNDING)) {
             retryAfterMs = -2;
             reason = "too_costly";
-        } else if (cost > bucket.tokens + ROUNDING) {
-            retryAfterMs = (long) Math.ceil(1000 * (cost - bucket.tokens) / bucket.terms.perSecond());
+        } else if (cost > bucket.left() + ROUNDING) {
+            retryAfterMs = bucket.waitMs(cost);
             reason = "empty";
-        } else {
-            bucket.tokens -= cost;
         }
-        return new Decision(false, reason == null, (long) (bucket.tokens + ROUNDING), retryAfterMs, -1, SOURCE, null, reason, null, false, cost,
-                false, null);
+        long remaining = (long) Math.max(0, bucket.left() - (reason == null ? cost : 0) + ROUNDING);
+        return new Decision(false, reason == null, remaining, retryAfterMs, -1, SOURCE, null, reason, null, false, cost, false, null);
     }
 
-    void giveBack(Request request, long now) {
-        bucket(request.key(), now).tokens += request.cost();
+    /** Takes the cost, into debt too. Returns what settles the real cost, once. Without a reservation, only 0 changes anything. */
+    DoubleConsumer take(Request request, long now) {
+        DoubleConsumer giveBack = bucket(request.key(), now).take(request.cost());
+        return cost -> {
+            if (cost == 0 || request.reserve() && cost > 0 && cost < request.cost()) {
+                giveBack.accept(request.cost() - cost);
+            } else if (request.reserve() && cost > request.cost() && (traits == null || traits.charges())) {
+                bucket(request.key(), Background.now()).take(cost - request.cost());
+            }
+        };
     }
 
     void reset(String key) {
@@ -95,16 +103,20 @@ final class LocalRate {
     }
 
     /** The key's, filled until now. It has the key's own terms, scaled as the local rate is to the limit's. */
-    private Bucket bucket(String key, long now) {
+    private LocalBucket bucket(String key, long now) {
         String name = nameOf(key);
         Terms own = ofKeys.getOrDefault(name, ofLimit);
-        Bucket bucket = buckets.containsKey(name) ? buckets.remove(name) : new Bucket();
+        boolean slides = traits != null && traits.slides();
+        LocalBucket bucket = buckets.remove(name) instanceof LocalBucket known && known.slides() == slides ? known : new LocalBucket(slides);
         put(buckets, name, bucket);
-        bucket.terms = new Terms(Math.max(1, usual.size() * (own.size() / ofLimit.size())),
-                usual.perSecond() * (own.perSecond() / ofLimit.perSecond()));
-        bucket.tokens = Math.min(bucket.terms.size(), bucket.tokens + (now - bucket.filledAt) * bucket.terms.perSecond() / Background.SECOND);
-        bucket.filledAt = now;
+        double size = scaled(usual.size(), own.size(), ofLimit.size());
+        double perSecond = scaled(usual.perSecond(), own.perSecond(), ofLimit.perSecond());
+        bucket.advance(now, Math.max(1, size), perSecond);
         return bucket;
+    }
+
+    private double scaled(double local, double ofKey, double usually) {
+        return share > 0 ? share * ofKey : usually > 0 ? local * (ofKey / usually) : local;
     }
 
     private static String nameOf(String key) {

@@ -6,11 +6,21 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.DoubleConsumer;
 
 /** What a client answers when no node decides. Each answer has at least one result. A command that is no acquire has no parts. */
 final class OwnAnswers {
     private static final long QUEUE_RETRY_MS = 1000;
+    private static final long WAIT_MAX_MS = 5000; // that a local refusal tells, since the nodes may be back by then
+
+    /** {@code taken} lets each part tell its real cost to its local rate. It is empty if no local rate was asked, or one has refused. */
+    record Answer(Decisions decisions, List<DoubleConsumer> taken) {
+        void callOff() {
+            taken.forEach(part -> part.accept(0));
+        }
+    }
 
     private final Options options;
     private final Map<String, LocalRate> rates = new ConcurrentHashMap<>();
@@ -42,7 +52,8 @@ final class OwnAnswers {
         for (int i = 0; i < each.size(); i++) {
             if (each.get(i) instanceof List<?> fields && fields.size() > 9 && fields.get(9) instanceof List<?> told && rateOf(parts.get(i)) != null) {
                 synchronized (this) {
-                    rateOf(parts.get(i)).learn(parts.get(i).key(), told.stream().mapToDouble(one -> Double.parseDouble((String) one)).toArray());
+                    double[] terms = told.stream().mapToDouble(one -> Double.parseDouble((String) one)).toArray();
+                    rateOf(parts.get(i)).learn(parts.get(i).key(), terms, Traits.of(fields));
                 }
             }
         }
@@ -89,32 +100,57 @@ final class OwnAnswers {
     }
 
     /** {@code local} is what the local rates have admitted already, or null. */
-    Decisions answer(List<Request> parts, Undecided choice, boolean wasClosed, Decisions local) {
+    Answer answer(List<Request> parts, Undecided choice, boolean wasClosed, Answer local) {
         Decision plain = plain(choice, wasClosed);
-        return local != null ? local : serves(parts, choice) && !isCharge(parts) && !wasClosed ? take(parts) : Decisions.own(null, List.of(plain));
+        if (local != null) {
+            return local;
+        } else if (isCharge(parts) || wasClosed || !serves(parts, choice)) {
+            return new Answer(Decisions.own(null, List.of(plain)), isCharge(parts) ? charge(parts.get(0)) : List.of());
+        }
+        Answer answer = take(parts);
+        Decisions own = answer.decisions();
+        return own.retryAfterMs() <= WAIT_MAX_MS ? answer
+                : new Answer(Decisions.own(own.refusedBy(), List.of(own.results().get(0).retryingAfter(WAIT_MAX_MS))), List.of());
+    }
+
+    private synchronized List<DoubleConsumer> charge(Request part) {
+        return covers(part) && Running.isCost(part.cost()) ? List.of(taking(part, Background.now())) : List.of();
     }
 
     /** Takes the tokens of all parts that have a rate, or of none. A refusal has only the result with the longest wait. */
-    synchronized Decisions take(List<Request> parts) {
+    synchronized Answer take(List<Request> parts) {
         long now = Background.now();
         List<Decision> results = new ArrayList<>();
-        List<Request> taken = new ArrayList<>();
+        List<DoubleConsumer> taken = new ArrayList<>();
         Decisions refusal = null;
         for (Request part : parts) {
-            LocalRate rate = covers(part) ? rateOf(part) : null;
-            Decision one = rate == null ? undecided(true) : rate.take(part, now);
+            boolean isCovered = covers(part);
+            Decision one = isCovered ? rateOf(part).judge(part, now) : undecided(true);
             results.add(one);
-            if (rate != null && one.admitted()) {
-                taken.add(part);
-            } else if (rate != null && (refusal == null || Long.compareUnsigned(one.retryAfterMs(), refusal.retryAfterMs()) > 0)) {
+            if (one.admitted()) {
+                taken.add(isCovered ? taking(part, now) : _ -> { });
+            } else if (refusal == null || Long.compareUnsigned(one.retryAfterMs(), refusal.retryAfterMs()) > 0) {
                 refusal = Decisions.own(part.limit(), List.of(one)); // unsigned, -2 is the longest
             }
         }
         if (refusal == null) {
-            return Decisions.own(null, results);
+            return new Answer(Decisions.own(null, results), taken);
         }
-        taken.forEach(part -> rates.get(part.limit()).giveBack(part, now));
-        return refusal;
+        taken.forEach(one -> one.accept(0));
+        return new Answer(refusal, List.of());
+    }
+
+    /** Only the first call of the result counts. */
+    private DoubleConsumer taking(Request part, long now) {
+        DoubleConsumer settle = rateOf(part).take(part, now);
+        AtomicBoolean isSettled = new AtomicBoolean();
+        return cost -> {
+            if (!isSettled.getAndSet(true)) {
+                synchronized (this) {
+                    settle.accept(cost);
+                }
+            }
+        };
     }
 
     synchronized void reset(String limit, String key) {

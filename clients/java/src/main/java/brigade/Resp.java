@@ -35,6 +35,11 @@ final class Resp {
             return BY_USERS_OR_LIMITS.matcher(text).lookingAt();
         }
 
+        /** Whether the same command may succeed if it is sent again. */
+        boolean isTransient() {
+            return List.of("UNAVAILABLE", "UNCERTAIN", "TRYAGAIN").contains(code());
+        }
+
         String code() {
             return text.equals(FULL) ? "UNAVAILABLE" : text.split(" ", 2)[0];
         }

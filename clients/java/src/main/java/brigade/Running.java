@@ -20,6 +20,7 @@ public final class Running {
     private final AtomicBoolean ended = new AtomicBoolean();
     private volatile long begun = Background.now();
     private volatile double cost;
+    private volatile boolean hasCost; // the program has told one
     private volatile int status;
     private volatile Renewal renewal;
 
@@ -30,9 +31,8 @@ public final class Running {
         this.decision = decision;
         this.route = arrival != null && arrival.wantsFirstByte(limit) ? arrival.route() : null;
         this.cost = decision.cost();
-        if (decision.call() != null) {
-            cluster.courier().change(backlog -> backlog.hold(decision.call(), begun));
-        }
+        cluster.limits().track(limit);
+        cluster.settlements().hold(decision);
     }
 
     public Decision decision() {
@@ -49,12 +49,33 @@ public final class Running {
         begun = Background.now() - span.toNanos();
     }
 
-    /** Tells the real cost of a request that holds a slot or a reservation. */
+    /** Tells the real cost of a request that holds a slot or a reservation. Each call gives the total so far, and renewals carry it. */
     public void used(double tokens) {
         if (!isCost(tokens)) {
             throw new IllegalArgumentException("expected a cost from 0 to 1e12, not " + tokens);
         }
         cost = tokens;
+        hasCost = true;
+        if (renewal != null) {
+            renewal.report(tokens);
+        }
+    }
+
+    /** For a middleware, before it ends a request that has failed at this server. That costs a quota nothing, unless a cost was told. */
+    public void failed() {
+        Traits traits = cluster.limits().traitsOf(limit);
+        if (hasCost || (traits == null ? decision.decided() : !traits.isQuota())) {
+            return;
+        }
+        if (traits == null) { // only a quota counts the report of an undecided call, but the local rate may be a rate's
+            cluster.settlements().leaveLocalRate(decision);
+        }
+        cost = 0;
+    }
+
+    /** Whether its reservation may be a slot. */
+    public boolean mayHoldSlot() {
+        return decision.reservation() != null && cluster.limits().mayHold(limit);
     }
 
     /** Tells the HTTP status that an outgoing call has got, for its outcome. */
@@ -85,11 +106,15 @@ public final class Running {
         return released.isDone() ? released : released.thenApplyAsync(nothing -> nothing, Background.THREADS);
     }
 
-    /** Renews its slot until it ends, and takes another for this request's key and priority if a crash loses it. Call it once. */
+    /** Renews its reservation until it ends. If a crash loses a slot, it takes another for this request's key and priority. Call it once. */
     public void keepSlot(Request request) {
-        if (decision.reservation() != null) {
-            renewal = new Renewal(client, cluster.limits(), request, decision);
-            renewal.start();
+        if (decision.reservation() != null || !decision.decided() && decision.call() != null) {
+            Renewal begins = new Renewal(client, request, decision);
+            begins.start();
+            renewal = begins;
+            if (hasCost) {
+                begins.report(cost);
+            }
         }
     }
 
@@ -106,10 +131,8 @@ public final class Running {
             report(outcome);
         }
         CompletableFuture<?> replaced = renewal == null ? CompletableFuture.completedFuture(null) : renewal.end();
-        return CompletableFuture.allOf(cluster.settle(decision, cost, outcome), replaced).exceptionally(error -> {
-            Background.LOG.log(System.Logger.Level.WARNING, "limit " + limit + ": not settled: " + Futures.unchecked(error).getMessage());
-            return null;
-        });
+        CompletableFuture<?> settled = cluster.settlements().settle(decision, cost, outcome, cluster.settlements().isClosed(decision));
+        return CompletableFuture.allOf(settled, replaced).exceptionally(_ -> null); // the settlement has counted and logged it
     }
 
     private Outcome outcomeOf(Throwable error) {

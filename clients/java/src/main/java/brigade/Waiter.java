@@ -192,15 +192,16 @@ final class Waiter {
             end(node, answer, null);
             return;
         }
-        Decisions local = hasRate && line.isAlone() && line.first() == this ? cluster.own().take(command.effect().parts()) : null;
-        if (local != null && local.admitted()) {
+        OwnAnswers.Answer local = hasRate && line.isAlone() && line.first() == this ? cluster.own().take(command.effect().parts()) : null;
+        if (local != null && local.decisions().admitted()) {
             end(null, null, local);
         } else {
-            sleep(Math.min(left, local != null && local.retryAfterMs() > 0 ? Math.min(local.retryAfterMs() * MILLISECOND, BACK_OFF_MAX) : delay));
+            long waitMs = local == null ? 0 : local.decisions().retryAfterMs();
+            sleep(Math.min(left, waitMs > 0 ? Math.min(Background.ofMillis(waitMs), BACK_OFF_MAX) : delay));
         }
     }
 
-    private void end(Node node, Object answer, Decisions local) {
+    private void end(Node node, Object answer, OwnAnswers.Answer local) {
         if (answer instanceof List<?> fields) {
             line.noteSpare(command.effect().parts(), fields);
         }

@@ -33,7 +33,6 @@ final class Ending implements AsyncListener {
 
     private final List<Map.Entry<Request, Running>> limits;
     private final Client client;
-    private final Freeing freeing;
     private final boolean serverless;
     private final HttpServletResponse response;
     private final Ending outer; // of a filter before this one
@@ -42,14 +41,14 @@ final class Ending implements AsyncListener {
     private final AtomicBoolean ended = new AtomicBoolean();
     private volatile Outcome failure;
     private volatile boolean isRefused; // by a route's limit, or a gate
+    private volatile boolean awaitsErrorPage; // the response does not have its status yet
     private volatile AsyncContext context;
     private volatile BooleanSupplier endsAtTimeout = () -> false;
 
-    private Ending(List<Map.Entry<Request, Running>> limits, Client client, Freeing freeing, boolean serverless,
-            HttpServletResponse response, Ending outer, Visit visit) {
+    private Ending(List<Map.Entry<Request, Running>> limits, Client client, boolean serverless, HttpServletResponse response,
+            Ending outer, Visit visit) {
         this.limits = limits;
         this.client = client;
-        this.freeing = freeing;
         this.serverless = serverless;
         this.response = response;
         this.outer = outer;
@@ -57,8 +56,8 @@ final class Ending implements AsyncListener {
     }
 
     static Ending attach(HttpServletRequest request, HttpServletResponse response, List<Map.Entry<Request, Running>> limits,
-            Client client, Freeing freeing, boolean serverless, Visit visit) {
-        Ending ending = new Ending(limits, client, freeing, serverless, response, (Ending) request.getAttribute(ATTRIBUTE), visit);
+            Client client, boolean serverless, Visit visit) {
+        Ending ending = new Ending(limits, client, serverless, response, (Ending) request.getAttribute(ATTRIBUTE), visit);
         request.setAttribute(ATTRIBUTE, ending);
         for (Map.Entry<Request, Running> one : limits) {
             if (one.getValue().wantsFirstByte()) {
@@ -111,8 +110,9 @@ final class Ending implements AsyncListener {
         }
     }
 
-    /** The servlet API has no exception for a visitor who has left. These are Tomcat's, Jetty's and Spring's. */
-    void failed(Throwable error) {
+    /** {@code seen} is the handler's response. The servlet API has no exception for a visitor who has left, so these are known by name. */
+    void failed(Throwable error, HttpServletResponse seen) {
+        awaitsErrorPage = !seen.isCommitted();
         boolean hasLeft = isCausedBy(error, List.of("ClientAbortException", "EofException", "AsyncRequestNotUsableException"));
         failure = hasLeft ? Outcome.LEFT : Outcome.IGNORE;
     }
@@ -125,7 +125,7 @@ final class Ending implements AsyncListener {
     /** Whether the connection goes on as a WebSocket, whose end the servlet API does not tell, and a limit may have given it a slot. */
     boolean missesSocket() {
         return response.getStatus() == HttpServletResponse.SC_SWITCHING_PROTOCOLS
-                && limits.stream().anyMatch(one -> one.getValue().decision().reservation() != null);
+                && limits.stream().anyMatch(one -> one.getValue().mayHoldSlot());
     }
 
     /** For a request that has become asynchronous. */
@@ -179,24 +179,34 @@ final class Ending implements AsyncListener {
         }
         isRefused |= isRefusedByGate(status);
         Outcome outcome = outcomeOf(status);
-        boolean isFree = status >= HttpServletResponse.SC_MULTIPLE_CHOICES && status < HttpServletResponse.SC_INTERNAL_SERVER_ERROR;
+        boolean hasFailed = awaitsErrorPage || status >= HttpServletResponse.SC_INTERNAL_SERVER_ERROR;
+        boolean isFree = !hasFailed && status >= HttpServletResponse.SC_MULTIPLE_CHOICES;
         List<CompletableFuture<?>> settlements = new ArrayList<>();
         for (Map.Entry<Request, Running> one : limits) {
             if (isRefused || isFree && one.getKey().reserve() && !told.contains(one.getKey().limit())) { // the framework may have answered
                 one.getValue().used(0);
+            } else if (hasFailed) {
+                one.getValue().failed();
             }
-            CompletableFuture<?> settlement = one.getValue().end(outcome);
-            if (!one.getKey().key().isEmpty() && one.getValue().decision().reservation() != null) {
-                freeing.note(one.getKey(), settlement);
-            }
-            settlements.add(settlement);
+            settlements.add(settle(one.getKey(), one.getValue(), outcome, isRefused || hasFailed));
         }
         if (serverless) {
             settlements.forEach(CompletableFuture::join);
-            if (isRefused || limits.stream().anyMatch(one -> !one.getValue().decision().decided())) {
+            if (isRefused || hasFailed || limits.stream().anyMatch(one -> !one.getValue().decision().decided())) {
                 client.flush();
             }
         }
+    }
+
+    private static CompletableFuture<?> settle(Request request, Running running, Outcome outcome, boolean mayBeRefunded) {
+        CompletableFuture<?> settlement = running.end(outcome);
+        if (!request.key().isEmpty() && running.mayHoldSlot()) {
+            Freeing.note(request, Freeing.SLOT, settlement);
+        }
+        if (!request.key().isEmpty() && running.decision().reservation() != null && (request.reserve() || mayBeRefunded)) {
+            Freeing.note(request, Freeing.TOKENS, settlement);
+        }
+        return settlement;
     }
 
     @Override
@@ -208,6 +218,7 @@ final class Ending implements AsyncListener {
     public void onTimeout(AsyncEvent event) {
         failure = Outcome.OVERLOAD;
         if (endsAtTimeout.getAsBoolean()) {
+            awaitsErrorPage = !response.isCommitted();
             end();
         }
     }

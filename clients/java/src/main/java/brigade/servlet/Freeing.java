@@ -8,8 +8,11 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 
-/** Tells a filter which keys are about to get a slot back: a customer's next request can overtake the settlement of its last. */
+/** Tells the filters which keys are about to get a slot or tokens back: a customer's next request can overtake the settlement of its last. */
 final class Freeing {
+    static final String SLOT = "no_slot";
+    static final String TOKENS = "empty";
+
     private static final int BUCKETS_MAX = 4096; // beyond this many, all are forgotten
     private static final int KEPT_LENGTH = 128; // of a key
     private static final long MILLISECOND = 1_000_000;
@@ -17,10 +20,18 @@ final class Freeing {
     private record Bucket(AtomicInteger underWay, AtomicReference<Long> freedAt) {
     }
 
-    private final Map<String, Bucket> buckets = new ConcurrentHashMap<>();
+    private static final Map<String, Bucket> BUCKETS = new ConcurrentHashMap<>();
 
-    void note(Request request, CompletableFuture<?> settlement) {
-        Bucket bucket = of(request);
+    private Freeing() {
+    }
+
+    /** {@code reason} is that of the refusals which the settlement may end. */
+    static void note(Request request, String reason, CompletableFuture<?> settlement) {
+        String name = nameOf(request, reason);
+        if (!BUCKETS.containsKey(name) && BUCKETS.size() >= BUCKETS_MAX) {
+            BUCKETS.clear();
+        }
+        Bucket bucket = BUCKETS.computeIfAbsent(name, absent -> new Bucket(new AtomicInteger(), new AtomicReference<>()));
         bucket.underWay().incrementAndGet();
         settlement.thenRun(() -> {
             bucket.freedAt().set(System.nanoTime());
@@ -29,8 +40,8 @@ final class Freeing {
     }
 
     /** Whether a settlement has ended since {@code asked}. Waits until {@code ends} for one that is under way. */
-    boolean hasFreed(Request request, long asked, long ends) {
-        for (Bucket bucket = of(request); System.nanoTime() - ends < 0; LockSupport.parkNanos(MILLISECOND)) {
+    static boolean hasFreed(Request request, String reason, long asked, long ends) {
+        for (Bucket bucket = BUCKETS.get(nameOf(request, reason)); bucket != null && System.nanoTime() - ends < 0; LockSupport.parkNanos(MILLISECOND)) {
             int underWay = bucket.underWay().get();
             Long freedAt = bucket.freedAt().get();
             if (freedAt != null && freedAt - asked >= 0) {
@@ -42,11 +53,7 @@ final class Freeing {
         return false;
     }
 
-    private Bucket of(Request request) {
-        String name = request.limit() + " " + request.key().substring(0, Math.min(request.key().length(), KEPT_LENGTH));
-        if (!buckets.containsKey(name) && buckets.size() >= BUCKETS_MAX) {
-            buckets.clear();
-        }
-        return buckets.computeIfAbsent(name, absent -> new Bucket(new AtomicInteger(), new AtomicReference<>()));
+    private static String nameOf(Request request, String reason) {
+        return reason + " " + request.limit() + " " + request.key().substring(0, Math.min(request.key().length(), KEPT_LENGTH));
     }
 }

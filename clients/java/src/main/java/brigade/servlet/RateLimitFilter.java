@@ -44,7 +44,7 @@ public final class RateLimitFilter implements Filter {
     private static final int HASHED_FROM = 64 << 10; // a longer key is sent as its hash
     private static final int KEYS_MAX = 200 << 10; // bytes of all keys, so that they fit into one command
     private static final int PRIORITY_MAX = 128;
-    private static final int ASKS_MAX = 4; // for a request whose key keeps getting slots back
+    private static final int ASKS_MAX = 4; // for a request whose key keeps getting slots or tokens back
     private static final int NAME_SHOWN = 64; // characters of a limit's name in a node's NOPERM
     private static final long SAID_AGAIN_AFTER = Duration.ofMinutes(1).toNanos();
     private static final Decisions NEVER = new Decisions(true, false, -2, null, null, List.of(), Map.of());
@@ -65,7 +65,6 @@ public final class RateLimitFilter implements Filter {
     private final boolean isForRoute;
     private final Function<HttpServletRequest, String> customer;
     private final String heldName = Held.class.getName() + System.identityHashCode(this); // of a request's attribute
-    private final Freeing freeing = new Freeing();
     private final Preflights preflights = new Preflights();
     private final MissingKeys missingKeys = new MissingKeys();
     private final AtomicBoolean toldOfSockets = new AtomicBoolean();
@@ -168,7 +167,7 @@ public final class RateLimitFilter implements Filter {
         }
     }
 
-    /** Tells a request's real cost to a limit that reserves or has slots. A cost below 0 or above 1e12 is ignored. */
+    /** Tells a request's total cost so far to a limit that reserves or has slots. The last one counts. One below 0 or above 1e12 is ignored. */
     public static void setUsed(HttpServletRequest request, String limit, double cost) {
         if (Running.isCost(cost)) {
             Ending.setUsed(request, limit, cost);
@@ -322,7 +321,7 @@ public final class RateLimitFilter implements Filter {
         if (isLocal) {
             running.forEach(one -> one.getValue().backdate(Duration.ofNanos(System.nanoTime() - begun)));
         }
-        Ending ending = Ending.attach(request, response, running, client, freeing, serverless, visit);
+        Ending ending = Ending.attach(request, response, running, client, serverless, visit);
         running.forEach(one -> one.getValue().keepSlot(one.getKey()));
         FilterChain rest = exempt.isEmpty() ? chain
                 : (in, out) -> tryOut(exempt, arrival, (HttpServletRequest) in, (HttpServletResponse) out, chain);
@@ -352,7 +351,7 @@ public final class RateLimitFilter implements Filter {
                 endsLater = true;
             }
         } catch (Throwable e) {
-            ending.failed(e);
+            ending.failed(e, holds ? kept : response);
             if (!(serverless && e instanceof Preflights.Stopped)) { // the container would spoil the answer that was kept open
                 throw e;
             }
@@ -373,7 +372,7 @@ public final class RateLimitFilter implements Filter {
             try {
                 chain.doFilter(request, response);
             } catch (Throwable e) {
-                ending.failed(e);
+                ending.failed(e, kept);
                 throw e;
             } finally {
                 if (!request.isAsyncStarted()) {
@@ -471,13 +470,9 @@ public final class RateLimitFilter implements Filter {
                 others.headers());
     }
 
-    /** The reports wait for the request's end if a route or a gate may refuse it. */
+    /** The reports wait for the request's end, since it may fail or be refused. */
     private Decisions undecided(List<Request> requests) {
-        return client.undecidedAll(requests.stream().map(one -> one.reserve(one.reserve() || mayRefund())).toList());
-    }
-
-    private static boolean mayRefund() {
-        return hasRouteLimits || Visit.isWanted();
+        return client.undecidedAll(requests.stream().map(one -> one.reserve(true)).toList());
     }
 
     /** Whether this server is full, not the visitor's quota. */
@@ -485,14 +480,14 @@ public final class RateLimitFilter implements Filter {
         return SERVER_BUSY.equals(reason) || POOL_BUSY.equals(reason);
     }
 
-    /** Asks again after `no_slot` if a settlement for that key was under way. */
+    /** Asks again after `no_slot` or `empty` if a settlement for that key was under way. */
     private Decisions acquire(List<Request> requests, Arrival arrival) {
         long ends = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(client.options().timeoutMs());
         for (int asks = 1;; asks++) {
             long asked = System.nanoTime();
-            Decisions decisions = mayRefund() ? client.acquireRefundable(requests, arrival) : client.acquireArrived(requests, arrival);
-            if (asks == ASKS_MAX || !"no_slot".equals(decisions.reason())
-                    || requests.stream().noneMatch(one -> one.limit().equals(decisions.refusedBy()) && freeing.hasFreed(one, asked, ends))) {
+            Decisions decisions = client.acquireRefundable(requests, arrival, hasRouteLimits || Visit.isWanted());
+            if (asks == ASKS_MAX || decisions.admitted() || !decisions.decided() || requests.stream()
+                    .noneMatch(one -> one.limit().equals(decisions.refusedBy()) && Freeing.hasFreed(one, decisions.reason(), asked, ends))) {
                 return decisions;
             }
         }
