@@ -131,6 +131,18 @@ outages:
     - [{parts: [{limit: api}, {limit: other}]}, {admitted: false, retry_after_ms: -1}]
     - [{limit: api}, {admitted: true, source: client}]
 
+# With local rates of 100 %, a key makes 30 calls in an outage, of which so many have `passed`. The limits are in test_outages.py.
+# An admitted call reserves `cost` and is settled with `settle`, or is followed by a `charge`.
+real costs in an outage:
+  - {limit: tokens, cost: 4096, settle: 100, passed: 30}
+  - {limit: tokens, cost: 100, settle: 9000, passed: 3}
+  - {limit: tokens, cost: 0, charge: 9000, passed: 3}
+  - {limit: lenient, cost: 100, settle: 9000, passed: 30}
+  - {limit: window, cost: 4096, settle: 100, passed: 30}
+  - {limit: window, cost: 100, settle: 9000, passed: 3}
+  - {limit: credit, cost: 1, passed: 22}
+  - {limit: members, cost: 1, passed: 10}
+
 # A local rate, its burst, and the seconds in which that refills.
 local rates:
   - [600/min, 600, 60]

@@ -1,9 +1,11 @@
 """In every language, an outage costs a call no time, a local rate can limit it, and the bill is exact afterwards."""
 
 import contextlib
+import itertools
 import signal
 import socket
 import time
+from typing import Any
 
 import pytest
 from lib.client_cases import CASES
@@ -16,6 +18,19 @@ from test_waiting_calls import KEYS, PATIENT_MS, WIDTH, addresses, client, nodes
 __all__ = ["client", "nodes", "relays"]  # fixtures
 
 NOWHERE = [f"{HOST}:{free_ports(1)[0]}"]
+
+
+@pytest.fixture(scope="module")
+def real_costs(nodes: list[Node]) -> None:
+    nodes[0].cli("limit", "apply", "-", stdin="""limits:
+      - {name: tokens, per: key, rate: 20000/d}
+      - {name: lenient, per: key, rate: 20000/d, overdraft: free}
+      - {name: window, per: key, rate: 20000/d, window: sliding}
+      - {name: credit, per: key, window: year, burst: 10, overage: 5}
+      - {name: members, per: key, rate: 0, plans: {paid: {rate: 10/d}}, keys: {paying: paid}}""")
+    for node, limit in itertools.product(nodes, ("tokens", "lenient", "window", "credit", "members")):
+        until(lambda node=node, limit=limit: left(node, limit, "paying"), f"{limit} is served")
+    nodes[0].cli("credit", "credit", "--key", "paying", "--add", "7", "--id", "order-1")
 
 
 @pytest.mark.parametrize("name", CASES["outages"])
@@ -81,6 +96,24 @@ def test_a_key_keeps_its_terms_in_an_outage(client: Driver, relays: Relays, node
     relays.is_down = True
     assert [passes(key) for key in ("ann", "acme", "new", "unseen", "staff")] == [*sizes, 25]
     assert not client.do("acquire", limit="never asked")["admitted"], "a percentage needs the terms first"
+
+
+@pytest.mark.parametrize("case", CASES["real costs in an outage"], ids=lambda case: "-".join(map(str, case.values())))
+def test_a_local_rate_counts_as_the_nodes_do(client: Driver, relays: Relays, real_costs: None, case: dict[str, Any]) -> None:
+    def passes() -> bool:
+        words = {"limit": case["limit"], "key": "paying"}
+        if admitted := client.do("acquire", **words, cost=case["cost"], reserve="settle" in case)["admitted"]:
+            if "settle" in case:
+                client.do("settle", cost=case["settle"])
+            if "charge" in case:
+                client.do("acquire", **words, cost=case["charge"], charge=True)
+        return admitted
+
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS, local_rates={"*": "100%"})
+    until(lambda: client.do("acquire", limit=case["limit"], key="paying", cost=0)["decided"], "a node tells the terms")
+    relays.is_down = True
+    assert sum(passes() for _ in range(30)) == case["passed"]
+    client.do("close")
 
 
 @pytest.mark.parametrize("is_silent", [False, True], ids=["closed ports", "silent nodes"])

@@ -119,7 +119,7 @@ def test_a_route_answers_and_settles_as_a_middleware(site: str, outer: str, rela
         assert [limits_shown(reply)[-1] for reply in replies[2:]] == ["once"] * 2
         refusal = replies[-1]
         assert (refusal.text, refusal.headers["Brigade-Reason"]) == ('{"limit": "once"}', "empty") and int(refusal.headers["Retry-After"]) > 1
-        for how, used, status, cost in (("plain", "3", 200, 3), ("stream", "4", 200, 4), ("missing", "", 404, 0), ("failing", "", 500, 10)):
+        for how, used, status, cost in (("plain", "3", 200, 3), ("stream", "4", 200, 4), ("missing", "", 404, 0), ("failing", "", 500, 0)):
             user = next(KEYS)
             assert visit(f"/work/{how}", x_user=user, x_used=used).status == status
             await_left(nodes[0], user, work=100 - cost, slot=1)

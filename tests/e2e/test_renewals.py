@@ -47,7 +47,7 @@ def test_every_protocol_renews_at_any_node() -> None:
         until(lambda: would_admit(first, "jobs", "a"), "a slot ends without renewals")
         assert ask(second, {"reservation": slot}, "/v1/renew")[0] == 404 and first.run("renew", slot)[0] == 1
         assert Redis(third.redis).ask("BRIGADE.RENEW", slot, lines=0)[0].startswith(b"-GONE ")
-        for body, status in (({"limit": "jobs", "key": "staff"}, 200), ({"limit": "tokens", "key": "a", "reserve": True}, 400)):
+        for body, status in (({"limit": "jobs", "key": "staff"}, 200), ({"limit": "tokens", "key": "a", "reserve": True}, 200)):
             assert ask(second, {"reservation": ask(first, body)[2]["reservation"]}, "/v1/renew")[0] == status
 
 

@@ -5,16 +5,17 @@ import dataclasses
 import math
 import os
 import typing
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from ._arrivals import Arrival
 from ._costs import cost_word
 from ._limits import Limits
 from ._requests import Part, Silence
-from ._resp import Failure
+from ._resp import UNFINISHED, Failure
 
 KEPT = 600.0  # seconds after which a bill is final
 HELD = 540.0  # seconds after which a call that nobody has ended counts at its estimate
+RENAMED = HELD / 2  # seconds after which a renewal makes a running call a new one, so that its report is not too late
 AWAITED = 2.0  # seconds for which a report waits for the late answer, which may make it needless
 CLAIMED = 1.0  # seconds in which the caller may hold a call that was just let in, or take it back
 REPEATED = 1.0  # seconds after which a command that failed is sent again
@@ -34,6 +35,18 @@ class Attempt:
         self.answer: typing.Any = None  # None: it may still come
         self.arrival: Arrival | None = None  # what it tells a ceiling
         self.calls: list[_Call] = []  # one for each part, once nobody waits for the answer
+        self.taken: Mapping[int, object] = {}  # what the parts with these indexes have taken from local rates
+
+    @classmethod
+    def unsent(cls, parts: Sequence[Part], now: float) -> Attempt:
+        attempt = cls(parts, now)
+        attempt.answer = UNSENT
+        return attempt
+
+
+def has_ended(code: str, text: str) -> bool:
+    """Whether this error says that there is nothing to settle."""
+    return code in ("CONFLICT", "GONE") or "no such reservation" in text
 
 
 @dataclasses.dataclass(eq=False)
@@ -48,11 +61,16 @@ class Job:
     due: float = 0.0  # infinite while it is under way
     copies: int = 0  # that may have arrived
     rejected_by: object = None  # a node that may be out of date
+    is_repeat: bool = False  # an earlier copy may have settled it
     waits: int = 0  # responses that it has held up
 
     def words(self, _now: float) -> list[object]:
         """Empty if there is nothing to tell."""
         return self.command
+
+    def expects_effect(self) -> bool:
+        """Whether a cost is lost if the node has nothing to settle."""
+        return not self.is_repeat and self.copies <= 1
 
 
 class _Call(Job):
@@ -65,8 +83,20 @@ class _Call(Job):
         self._awaited_until = now + AWAITED
         self.claimed_until = now + CLAIMED if served else 0.0  # 0: it has ended
         self.is_held = served and part.reserve
+        self.is_refundable = part.refundable  # until its response begins
+        self.taken = attempt.taken.get(index)
         self.cost = part.cost if served else 0
         self.outcome = "ignore"
+
+    def expects_effect(self) -> bool:
+        return self._served and bool(self.reservation()) and super().expects_effect()
+
+    def successor(self, now: float) -> _Call:
+        """A call that no node has got takes over the name and the cost, and this one ends at no cost."""
+        fresh = _Call(Attempt.unsent([self._part], now), 0, now, served=True)
+        fresh.name, fresh.cost, fresh.taken, fresh.is_refundable, fresh.is_held = self.name, self.cost, self.taken, self.is_refundable, True
+        self.name, self.cost, self.is_held, self.claimed_until = f"{self._attempt.name}-{self._index}", 0, False, 0.0
+        return fresh
 
     def unanswered(self) -> Attempt | None:
         return self._attempt if self._attempt.answer is None else None
@@ -78,7 +108,8 @@ class _Call(Job):
         return (answer[4][self._index] if isinstance(answer[4], list) else answer)[4]
 
     def due_after(self, now: float) -> float:
-        needs_end = self._part.reserve or self._part.refundable or self.words(now)[:1] == ["BRIGADE.SETTLE"]  # a fixed cost does not
+        is_open = self.is_refundable if self._part.refundable else self._part.reserve
+        needs_end = is_open or self.words(now)[:1] == ["BRIGADE.SETTLE"]  # a fixed cost does not
         if self.is_held and needs_end:
             return self.since + HELD
         return self._awaited_until if self._attempt.answer is None else max(now, self.claimed_until)
@@ -114,8 +145,8 @@ class Backlog:
     def __len__(self) -> int:
         return len(self._jobs)
 
-    def settle(self, words: list[object], now: float) -> None:
-        self._add(Job(now, words), now)
+    def settle(self, words: list[object], now: float, *, is_repeat: bool) -> None:
+        self._add(Job(now, words, is_repeat=is_repeat), now)
 
     def give_up(self, attempt: Attempt, now: float, served: bool) -> list[str]:
         """Returns the names of the calls, for hold() and end()."""
@@ -124,18 +155,9 @@ class Backlog:
             self._add(call, call.due_after(now))
         return [call.name for call in attempt.calls]
 
-    def keep(self, attempt: Attempt, index: int, now: float) -> str | None:
-        """For a refundable part that a strict limit has admitted. If it is not reserved, returns a name by which end() can take it back."""
-        call = _Call(attempt, index, now, served=True)
-        if not call.reservation():
-            call.is_held = True
-            self._add(call, call.due_after(now))
-            return call.name
-        if call.limit not in self._limits.quotas:  # the report of a free call changes no bill, and its answer tells
-            self._limits.quotas[call.limit], key = False, attempt.parts[index].key
-            words = ["BRIGADE.USED", call.limit, 0, "CALL", f"{attempt.name}?", "AGE", 0, "COST", 0, *(["KEY", key] if key else [])]
-            self._add(Job(now, words, JOB_BYTES + len(key), is_guess=True, limit=call.limit), now)
-        return None
+    def take_back(self, attempt: Attempt, index: int, now: float) -> None:
+        """For a part that a strict quota has admitted without a reservation."""
+        self._add(_Call(attempt, index, now, served=False), now)
 
     def hear(self, attempt: Attempt, answer: object, now: float) -> None:
         """Takes an answer that nobody waits for, or a Silence if it is lost."""
@@ -159,11 +181,29 @@ class Backlog:
             call.is_held = True
             call.due = call.due_after(now)
 
-    def end(self, name: str, cost: object, outcome: str, now: float) -> None:
+    def confirm(self, name: str, now: float) -> None:
+        """The response of a running call has begun, so a fixed cost can be reported."""
+        if isinstance(call := self._jobs.get(name), _Call) and call.is_held:
+            call.is_refundable = False
+            call.due = call.due_after(now)
+
+    def prolong(self, name: str, cost: object, now: float) -> None:
+        """The call still runs. `cost`: its total so far, or None."""
+        if isinstance(call := self._jobs.get(name), _Call) and call.is_held:
+            call.cost = call.cost if cost is None else cost
+            if now - call.since > RENAMED:
+                self._remove(call)
+                for one in (call.successor(now), call):
+                    self._add(one, one.due_after(now))
+
+    def end(self, name: str, cost: object, outcome: str, now: float) -> object:
+        """Returns what the call has taken from a local rate, if it ends now."""
         if isinstance(call := self._jobs.get(name), _Call) and (call.is_held or (call.claimed_until and not call.copies)):
             call.is_held, call.claimed_until, call.outcome = False, 0.0, outcome
             call.cost = call.cost if cost is None else cost
             call.due = call.due_after(now)
+            return call.taken
+        return None
 
     def end_all(self, now: float) -> None:
         for name in list(self._jobs):
@@ -220,15 +260,15 @@ class Backlog:
         if code == "UNAVAILABLE" or is_doubted:
             job.copies -= 1
         if answer == "no_quota":
-            self._no_quota[job.limit], self._limits.quotas[job.limit] = now, False
+            self._no_quota[job.limit] = now
         elif answer in ("counted", "uncounted"):
             self._no_quota.pop(job.limit, None)
-            self._limits.quotas[job.limit] = True
-        is_final = not (is_doubted or isinstance(answer, Silence)) and code not in ("UNAVAILABLE", "UNCERTAIN", "TRYAGAIN")
+        is_final = not (is_doubted or isinstance(answer, Silence)) and code not in UNFINISHED
         if job.due == math.inf and job.name in self._jobs:  # otherwise its late answer has come meanwhile, or it was dropped
             if not is_final:
+                job.is_repeat = job.is_repeat or not is_doubted
                 self._add(job, now if is_doubted else now + REPEATED)
-            elif code in (None, "CONFLICT") or "no such reservation" in str(answer):
+            elif code is None or (has_ended(code, str(answer)) and not job.expects_effect()):
                 self._remove(job)
             else:
                 self._drop(job, str(answer), now)

@@ -14,7 +14,7 @@ import time
 import typing
 
 from ._arrivals import ARRIVAL
-from ._backlog import UNSENT, Attempt, Backlog
+from ._backlog import Attempt, Backlog, has_ended
 from ._costs import cost_word, whole_word
 from ._courier import Courier
 from ._endpoints import endpoints
@@ -25,9 +25,10 @@ from ._local_rates import LocalRates
 from ._outage import PATIENT, Outage
 from ._outcomes import OVERLOADED
 from ._rejections import Rejections
+from ._renewals import Watcher
 from ._reports import COLLECTING, Reports
-from ._requests import LEFT_ALONE, REFUNDABLE, WATCHING, Ask, Charge, Part, Silence
-from ._resp import Failure
+from ._requests import FAILED, LEFT_ALONE, REFUNDABLE, WATCHING, Ask, Charge, Part, RequestError, Silence
+from ._resp import UNFINISHED, Failure
 from ._routes import Routes
 from ._waiting_call import DECIDING, Closed, WaitingCall, full_queue
 from ._warnings import RareWarning
@@ -36,16 +37,6 @@ SETTLING = 2.0  # seconds for a settlement: it has to reach whoever decided
 CHARGING = 2.0  # seconds for a cost that was used already
 GRACE = 1.0  # seconds for which a server's own node may decide nothing before it counts as failed
 _FAILED_UNTIL = operator.attrgetter("failed_until")
-
-
-class RequestError(Exception):
-    """The caller's mistake, which every node would answer alike: no such limit, a key that is missing, a wrong token.
-    `code` is the first word of the node's answer."""
-
-    def __init__(self, answer):
-        code, _, text = str(answer).partition(" ")
-        super().__init__(text if code == "ERR" else str(answer))
-        self.code = code
 
 
 @dataclasses.dataclass(frozen=True)
@@ -65,6 +56,8 @@ class Decision:
     repeated: bool = dataclasses.field(default=False, repr=False)  # the limit had counted its id before
     call: typing.Optional[str] = dataclasses.field(default=None, repr=False, compare=False)  # names an undecided call for settle()
     wants_first_byte: bool = dataclasses.field(default=False, repr=False)  # only a middleware gets this, and reports it
+    refundable: object = dataclasses.field(default=None, repr=False, compare=False)  # by this, a middleware takes back a strict quota's cost
+    _has_ended = False  # this client has settled the reservation, or has counted its loss
 
 
 @dataclasses.dataclass(frozen=True)
@@ -89,7 +82,7 @@ class Settlement:
 class Counts(typing.NamedTuple):
     undecided: int  # decisions that no node took
     failovers: int  # requests that one node did not answer, or could not decide
-    unsettled: int  # settlements, and reports of undecided calls, that no node took
+    unsettled: int  # settlements, and reports of undecided calls, that took no effect
 
 
 class Node:
@@ -136,6 +129,7 @@ class Request:
     undecided: object = None  # "admit" or "refuse", in place of the client's option
     waiter: object = None  # the WaitingCall that sends it
     answered: object = None  # the Attempt that a node has decided
+    may_have_arrived: bool = False  # a copy whose result is unknown
 
 
 class _Undecided(typing.NamedTuple):
@@ -166,7 +160,8 @@ class BaseClient:
         self._nodes = preferred + [Node(one, is_fallback=True) for one in endpoints(fallback or (), "fallback", token, fallback_tls or tls)]
         self._routes = Routes(preferred) if route_keys and len(preferred) > 1 else None
         self._limits = Limits()
-        self._local_rates = LocalRates(local_rates or {})
+        self._local_rates = LocalRates(local_rates or {}, self._limits)
+        self._watcher = Watcher()
         self._reports = Reports()
         self._timeout = timeout_ms / 1000
         self._admit_undecided = undecided != "refuse"
@@ -201,15 +196,15 @@ class BaseClient:
         return self._run(self._decide(request, _throttled))
 
     def settle(self, decision, cost=None, *, outcome=None):
-        """Frees the decision's slot, and gives back what `cost` left of its reservation; None: all was used. `outcome`: "ok",
+        """Frees the decision's slot, and makes the limit count `cost` in place of the estimate; None: the estimate. `outcome`: "ok",
         "overload" or "ignore". Does nothing when the decision reserved nothing. The cost of an undecided call is reported in the
         background, and a settlement that no node takes is repeated there."""
         return self._run(self._settle(decision, cost, outcome))
 
-    def renew(self, decision):
-        """Keeps the decision's slot for another `hold`, and returns that in milliseconds. 0: the decision has no slot, or no node
-        confirmed it. A RequestError with the code GONE says that the slot has ended."""
-        return self._run(self._renew(decision))
+    def renew(self, decision, cost=None):
+        """Keeps the decision's reservation or slot, and returns the milliseconds for which it now lasts. `cost`: the call's total so far.
+        0: nothing is reserved, or no node confirmed it. A RequestError with the code GONE says that it has ended."""
+        return self._run(self._renew(decision, cost))
 
     def pause(self, limit, for_ms, key=None):
         """Makes the limit, or its key, admit nothing for so long, for all clients. The limit needs `max_pause`. Returns the
@@ -223,8 +218,9 @@ class BaseClient:
 
     def call(self, limit, key=None, *, cost=1, wait_ms=0, priority=None, reserve=False, undecided=None):
         """A scope around an outgoing call, for `with` (Client) or `async with` (AsyncClient). Entering it acquires, and raises
-        Refused unless admitted. It renews the call's slot, and leaving it tells the limit how the call ended. `reserve`: the
-        call's `cost` can refund tokens of a limit without slots, too."""
+        Refused unless admitted. It renews the call's slot or reservation, and leaving it tells the limit how the call ended.
+        `reserve`: the call's `cost` replaces the estimate in a limit without slots, too."""
+        self._limits.follow(limit)
         options = {"cost": cost, "wait_ms": wait_ms, "priority": priority}
         if reserve:  # an application's own acquire() may not take it
             options["reserve"] = reserve
@@ -254,6 +250,11 @@ class BaseClient:
             self._courier = self._new_courier()
         return self._courier
 
+    def _own_watcher(self):
+        if self._watcher.process != os.getpid():  # the parent goes on to renew its calls
+            self._watcher = Watcher()
+        return self._watcher
+
     def _backlog(self):
         return self._own_courier().backlog()
 
@@ -269,8 +270,30 @@ class BaseClient:
         with self._backlog() as backlog:
             backlog.hold(decision.call, time.monotonic())
 
+    def _confirm_call(self, decision):
+        with self._backlog() as backlog:
+            backlog.confirm(decision.call, time.monotonic())
+
+    def _end_undecided(self, name, cost, outcome):
+        with self._backlog() as backlog:
+            taken = backlog.end(name, cost, outcome, time.monotonic())
+        if taken and cost is not None and cost is not FAILED:
+            self._local_rates.settle(taken, cost, time.monotonic())
+
+    def _note_ended(self, decision, why):
+        vars(decision)["_has_ended"] = True
+        with self._backlog() as backlog:
+            backlog.dropped.append(why)
+
     def _end_call(self, limit, decision, outcome, seconds, cost, since=None):
         """Returns the task of an AsyncClient that settles the slot, if there is one."""
+        if cost is FAILED and ((traits := self._limits.traits(limit)) or decision.decided):
+            cost = 0 if traits and traits.is_quota else None
+        if refundable := getattr(decision, "refundable", None):
+            if cost == 0:
+                with self._backlog() as backlog:
+                    backlog.take_back(*refundable, time.monotonic())
+            return None
         if decision.reservation is not None or decision.call:
             ends = None if since is None else since + min(self._timeout, SETTLING)
             return self._start(self._release(decision, cost, outcome, ends))
@@ -329,11 +352,14 @@ class BaseClient:
         words = ["BRIGADE.PEEK", limit, *_options(key, cost, priority), *self._reason]
         return self._decide(Request(words, self._timeout, limit, key), _acquired)
 
-    def _renew(self, decision):
+    def _renew(self, decision, cost=None):
+        if decision.call:
+            with self._backlog() as backlog:
+                backlog.prolong(decision.call, cost, time.monotonic())
         if decision.reservation is None:
             return 0
         giver = next((node for node in self._nodes if node.address == decision.node), None)
-        request = Request(["BRIGADE.RENEW", decision.reservation], SETTLING)
+        request = Request(["BRIGADE.RENEW", decision.reservation, *([] if cost is None else [cost_word(cost)])], SETTLING)
         _, hold_ms = yield from self._ask(self._awake(self._in_order(time.monotonic(), giver)), request)
         return hold_ms or 0
 
@@ -364,12 +390,11 @@ class BaseClient:
         return Part(limit, _optional_key(key), 1 if cost is None else cost, priority, reserve, _optional_key(id), False, refundable)
 
     def _kept(self, request, answer, index, decision):
-        """The admission of a refundable part, which settle() can take back."""
-        if not (request.parts[index].refundable and decision.source == "strict" and request.answered):
-            return decision
-        request.answered.answer = answer
-        with self._backlog() as backlog:
-            return dataclasses.replace(decision, call=backlog.keep(request.answered, index, time.monotonic()))
+        """A strict quota's admission of a refundable part can be taken back without a reservation."""
+        if request.parts[index].refundable and decision.source == "strict" and decision.reservation is None and request.answered:
+            request.answered.answer = answer
+            vars(decision)["refundable"] = request.answered, index
+        return decision
 
     def _answer(self, request):
         """A node's address and its answer. Or else None, and the client's own refusal or an _Undecided."""
@@ -393,13 +418,20 @@ class BaseClient:
         if node:
             if attempts:
                 self._give_up(attempts, False)
-            if self._local_rates and request.parts:
-                self._local_rates.learn(request.parts, answer[4] if isinstance(answer[4], list) else [answer])
+            if request.parts:
+                self._learn_terms(request.parts, answer[4] if isinstance(answer[4], list) else [answer])
             return node.address, answer
         is_short = any(one.is_shortage for one in silences) and not any(one.sent for one in silences)
         if waiter and is_short and not (attempts or is_charge or waiter.local):
             return None, full_queue(request.words[0], request.parts)
         return None, self._without_nodes(request, attempts, time.monotonic() if waiter else begun, local=waiter and waiter.local)
+
+    def _learn_terms(self, parts, answers):
+        for part, answer in zip(parts, answers):
+            if len(answer) > 10 and answer[10]:
+                self._limits.note_traits(part.limit, answer[10])
+            if len(answer) > 9 and answer[9]:
+                self._local_rates.learn(part, answer[9])
 
     def _ask_owner(self, request, attempts, silences, skips_silent=False):
         """One round of the nodes."""
@@ -446,7 +478,11 @@ class BaseClient:
         if not (request.parts and self._serves(request)):
             self._give_up(attempts, False)
             return _Undecided(decision, Decisions(False, decision.admitted))
-        calls = self._give_up(attempts or [self._unsent(request.parts, now)], True)
+        if request.parts[0].charge:
+            self._local_rates.charge(request.parts[0], time.monotonic())
+        last = attempts or [Attempt.unsent(request.parts, now)]
+        last[-1].taken = {index: one.taken for index, one in local.items()}
+        calls = self._give_up(last, True)
         results = tuple(dataclasses.replace(decision, call=call, **(local[i].fields() if i in local else {})) for i, call in enumerate(calls))
         return _Undecided(results[0], Decisions(False, decision.admitted, results=results))
 
@@ -461,11 +497,6 @@ class BaseClient:
 
     def _serves(self, request):
         return self._admits(request) or request.parts[0].charge
-
-    def _unsent(self, parts, now):
-        attempt = Attempt(parts, now)
-        attempt.answer = UNSENT
-        return attempt
 
     def _answer_rejected(self, requests, admits):
         """For a middleware whose request acquire_all() has rejected. Local rates overrule only the client's own refusal."""
@@ -519,8 +550,7 @@ class BaseClient:
     def _settle(self, decision, cost, outcome, ends=None):
         """`ends`: until then one node is asked, and the backlog does the rest."""
         if decision.call:
-            with self._backlog() as backlog:
-                backlog.end(decision.call, cost, outcome or "ok", time.monotonic())
+            self._end_undecided(decision.call, cost, outcome or "ok")
         if decision.reservation is None:
             return Settlement(settled=False)
         nodes = self._awake(sorted(self._nodes, key=lambda node: node.address != decision.node))
@@ -528,19 +558,23 @@ class BaseClient:
         words = ["BRIGADE.SETTLE", decision.reservation] + ([] if cost is None else [cost_word(cost)])
         if outcome is not None or cost is None:
             words += ["OUTCOME", outcome or "ok"]
-        answer, repeats = None, True
+        request = Request(words, SETTLING) if ends is None else Request(words, ends - time.monotonic(), hurried=True)
+        request.may_have_arrived, vars(decision)["_has_ended"] = getattr(decision, "_has_ended", False), True
+        answer, repeats, is_repeat = None, True, True
         try:
-            request = Request(words, SETTLING) if ends is None else Request(words, ends - time.monotonic(), hurried=True)
             _, answer = yield from self._ask(nodes[:1] if request.hurried else nodes, request)
-            repeats = answer is None
+            repeats, is_repeat = answer is None, request.may_have_arrived
         except RequestError as error:
             repeats = False
-            if error.code != "CONFLICT" and "no such reservation" not in str(error):
+            if not has_ended(error.code, str(error)):
+                vars(decision)["_has_ended"] = request.may_have_arrived
                 raise
+            if not request.may_have_arrived:
+                self._note_ended(decision, str(error))
         finally:
             if repeats:  # also if the caller was cancelled
                 with self._backlog() as backlog:
-                    backlog.settle(words, time.monotonic())
+                    backlog.settle(words, time.monotonic(), is_repeat=is_repeat)
         return Settlement(settled=False) if answer is None else Settlement(True, *answer)
 
     def _ask(self, nodes, request, owner=None, attempts=None, silences=None):
@@ -588,6 +622,8 @@ class BaseClient:
                 request.answered = attempt
                 return node, answer
             silent = isinstance(answer, Silence)
+            if (answer.sent or ask.was_resent) if silent else answer.code in UNFINISHED:
+                request.may_have_arrived = True
             if silent and silences is not None:
                 silences.append(answer)
             if silent and answer.is_shortage:
@@ -647,7 +683,8 @@ class BaseClient:
             name = attempt.name.encode()
             words = words + ["SLOT", name] * attempt.names_slot + ["CALL", name]
             words += attempt.arrival.words() if attempt.arrival else ()
-            words += ["TERMS"] if self._local_rates and self._local_rates.needs_terms(request.parts) else ()
+            if self._limits.needs_traits(request.parts, now) or self._local_rates and self._local_rates.needs_terms(request.parts):
+                words.append("TERMS")
             charge = Charge(checks_new, functools.partial(self._hear, node, attempt), request.holds, self._serves(request))
         elif request.once:
             charge = Charge(checks_new, None, False, False)

@@ -3,7 +3,6 @@
 import asyncio
 import inspect
 import time
-import weakref
 from annotationlib import Format
 from collections.abc import Callable, Sequence
 from typing import Any
@@ -11,7 +10,8 @@ from typing import Any
 from ._base import Decision
 from ._freeing import Bucket
 from ._outcomes import OUTCOMES, outcome_of_error, outcome_of_status
-from ._renewals import Renewal, RenewingTask
+from ._renewals import Renewal
+from ._requests import FAILED
 
 
 class Refused(Exception):
@@ -31,9 +31,15 @@ def is_local(decision: Decision) -> bool:
 
 
 class Call:
-    """Set `status` to the HTTP status of the answer, or `outcome` to "ok", "overload" or "ignore". Set `cost` if a call that
-    holds a slot or a reservation used fewer tokens than it asked for. `used` tells the cost when the call ends; it is given the
-    status if it needs an argument."""
+    """Set `status` to the HTTP status of the answer, or `outcome` to "ok", "overload" or "ignore". If the call holds a slot or a
+    reservation, set `cost` to its real cost, or at any time to its cost so far. `used` tells the cost when the call ends; it is given
+    the status if it needs an argument."""
+
+    _is_measured = False  # a middleware has reserved an estimate, and expects the real cost
+    _is_refundable = True  # False: a short rate, which counts the request although a later limiter refuses it
+    _is_socket = False  # its handler answers the handshake out of the middleware's sight
+    _is_called_off = False
+    _renewal: Renewal | None = None
 
     def __init__(self, client: Any, limit: str, decision: Decision, *, outgoing: bool,
                  used: Callable[..., object] | None = None, bucket: Callable[[], Bucket] | None = None) -> None:
@@ -43,16 +49,26 @@ class Call:
         self.decision = decision
         self.status: int | None = None
         self.outcome: str | None = None
-        self.cost: object = None
+        self._cost: object = None
         self._client, self._limit, self._outgoing = client, limit, outgoing
         self._begun = time.monotonic()
         self._route: bytes | None = None  # while a ceiling waits for its first byte
         self._ended = False
         self._is_serverless = False  # its process may be frozen before the backlog can settle it
         self._telling: asyncio.Task[None] | None = None
-        self._stop_renewing: Callable[[], object] | None = None
+        self._finishing: asyncio.Task[None] | None = None  # frees a slot that has replaced a lost one
         if getattr(decision, "call", None):
             client._begin_call(decision)
+
+    @property
+    def cost(self) -> object:
+        return self._cost
+
+    @cost.setter
+    def cost(self, cost: object) -> None:
+        is_first, self._cost = self._cost is None, cost
+        if is_first and cost is not None and self._renewal:
+            self._renewal.note_first_report()
 
     def end(self, error: BaseException | None = None, *, since: float | None = None) -> None:
         """Settles the slot or reports the outcome, once. An AsyncClient does so in a task: see ended(). `since`: a reading of
@@ -60,20 +76,38 @@ class Call:
         if not self._ended:
             self._announce_end()
             self._ended = True
-            if self._stop_renewing:
-                self._stop_renewing()
+            if self._renewal:
+                self._client._own_watcher().stop(self._renewal)
             self._report_first_byte(error)
             seconds = time.monotonic() - self._begun
-            cost = self.cost if self._used is None else self._used(self.status)
+            cost = self._final_cost(error)
             self._telling = self._client._end_call(self._limit, self.decision, self._outcome(error), seconds, cost, since)
             if (bucket := self._bucket) and self._telling is not None:
                 self._telling.add_done_callback(lambda _: bucket.note_freed(self))
             elif bucket:
                 bucket.note_freed(self)
+            if self._renewal and self._renewal.has_replacement():
+                self._finishing = self._client._start(self._renewal.finish())
 
-    def _keep_slot(self, key: object, priority: object) -> None:
-        """Until it ends, or a framework drops its response without ending it."""
-        self._stop_renewing = self._client._keep(Renewal(self._client, self._limit, (key, priority), self.decision, weakref.ref(self)))
+    def _final_cost(self, error: BaseException | None) -> object:
+        """None: the estimate."""
+        if self._is_called_off:
+            return 0 if self._is_refundable else None
+        cost = self._used(self.status) if self._used else None
+        cost = self._cost if cost is None else cost
+        if cost is not None or self._outgoing or self._is_socket:
+            return cost
+        status = self.status or (500 if isinstance(error, Exception) else 200)
+        return FAILED if status >= 500 else 0 if status >= 300 and self._is_measured else None
+
+    def _takes_reports(self) -> bool:
+        return self._is_measured or bool((traits := self._client._limits.traits(self._limit)) and traits.hold)
+
+    def _keep(self, key: object, priority: object) -> None:
+        """Renews its reservation, or its report if it is undecided."""
+        if self.decision.reservation is not None or getattr(self.decision, "call", None):
+            self._renewal = Renewal(self._client, self._limit, (key, priority), self)
+            self._client._own_watcher().add(self._renewal, self._client._spawner())
 
     def _report_first_byte(self, error: BaseException | None = None) -> None:
         route, self._route = self._route, None
@@ -82,9 +116,7 @@ class Call:
 
     def _call_off(self) -> None:
         """It will end without a cost."""
-        self._used, self.outcome = None, "ignore"
-        if self.decision.reservation is not None or getattr(self.decision, "call", None):
-            self.cost = 0
+        self._is_called_off, self.outcome = True, "ignore"
 
     def _announce_end(self) -> None:
         if self._find_bucket and not self._bucket:
@@ -94,8 +126,9 @@ class Call:
     async def ended(self, error: BaseException | None = None) -> None:
         """Ends the call and waits until its slot is settled. Cancelling the wait does not stop the settlement."""
         self.end(error)
-        if self._telling is not None:
-            await asyncio.shield(self._telling)
+        for task in (self._telling, self._finishing):
+            if task is not None:
+                await asyncio.shield(task)
 
     def _outcome(self, error: BaseException | None) -> str:
         if self.outcome is not None:
@@ -123,12 +156,21 @@ def is_serverless(calls: Sequence[Call]) -> bool:
 
 def must_flush(calls: Sequence[Call]) -> set[Any]:
     """The clients that may have the report of a call when these have ended, and may then be frozen."""
-    return {call._client for call in calls if call._is_serverless and not call._ended and getattr(call.decision, "call", None)}
+    return {call._client for call in calls if call._is_serverless and not call._ended
+            and (getattr(call.decision, "call", None) or getattr(call.decision, "refundable", None))}
 
 
 def report_first_byte(calls: Sequence[Call]) -> None:
     for call in calls:
         call._report_first_byte()
+        if getattr(call.decision, "call", None) and (call.status or 0) < 500 and not call._is_called_off:
+            call._client._confirm_call(call.decision)
+
+
+def fail_before_body(calls: Sequence[Call], error: BaseException) -> None:
+    """A WSGI server sends the status with the first part of the body, and 500 if there is an error instead."""
+    for call in calls if isinstance(error, Exception) else ():
+        call.status = 500
 
 
 def end_calls(calls: Sequence[Call], error: BaseException | None = None) -> None:
@@ -151,7 +193,7 @@ class _Scope:
         if not decision.admitted:
             raise Refused(self._limit, decision)
         self._call = Call(self._client, self._limit, decision, outgoing=True)
-        self._renewal = None if decision.reservation is None else Renewal(self._client, self._limit, self._bucket, decision)
+        self._call._keep(*self._bucket)
         return self._call
 
     def _check_outcome(self) -> None:
@@ -161,32 +203,17 @@ class _Scope:
 
 class Scope(_Scope):
     def __enter__(self) -> Call:
-        call = self._begin(self._acquire())
-        if self._renewal:
-            self._client._watcher().add(self._renewal)
-        return call
+        return self._begin(self._acquire())
 
     def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
-        if self._renewal:
-            self._renewal.ended = True
-        try:
-            self._call.end(error)
-        finally:
-            if self._renewal and (thread := self._client._watcher().stop(self._renewal)):
-                thread.join()
+        self._call.end(error)
         self._check_outcome()
 
 
 class AsyncScope(_Scope):
     async def __aenter__(self) -> Call:
-        call = self._begin(await self._acquire())
-        self._renewing = RenewingTask(self._renewal) if self._renewal else None
-        return call
+        return self._begin(await self._acquire())
 
     async def __aexit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
-        if self._renewing:
-            self._renewing.stop()
         await self._call.ended(error)
-        if self._renewing:
-            await self._renewing.stopped()
         self._check_outcome()

@@ -8,6 +8,7 @@ from typing import Any
 
 MICRO = 1_000_000  # a node counts in millionths of a token
 MICRO_MAX = 2**60
+COST_MAX = 1e12
 EXACT = re.compile(r"\d+(\.\d{1,6})?")
 
 
@@ -36,3 +37,7 @@ def cost_number(cost: Any) -> float:
         return float(cost) if float(cost) >= 0 else math.inf
     except (TypeError, ValueError, OverflowError):
         return math.inf
+
+
+def is_cost(cost: Any) -> bool:
+    return isinstance(cost, (int, numbers.Number)) and not isinstance(cost, bool) and cost_number(cost) <= COST_MAX

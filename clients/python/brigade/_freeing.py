@@ -1,4 +1,4 @@
-"""Tells a middleware which keys are about to get a slot back: a customer's next request can overtake the settlement of its last.
+"""Tells a middleware which keys are about to get a slot or tokens back: a customer's next request can overtake the settlement of its last.
 Does no I/O. Threads share it without a lock."""
 
 import math

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 from ._gate_lock import LOCK
 from ._pool_queue import Visit
-from ._route_limits import ADMISSIONS
+from ._route_limits import ADMISSIONS, call_off
 from ._threads import Threads
 
 GATED = "brigade.gated"  # in a request's environ or scope: its GatedRequest
@@ -83,9 +83,8 @@ class GatedRequest:
                     ticket.queue.refuse(ticket)
             self._has_answered = True
             self.visit.begin()
-        for verdict in self._admissions if self._is_refused else ():
-            for call in verdict.calls:
-                call._call_off()
+        if self._is_refused:
+            call_off(self._admissions)
         return self._is_refused and status >= 500
 
     def refusal(self, request: Any, *, is_async: bool = False) -> Any:

@@ -6,7 +6,6 @@ import dataclasses
 import functools
 import inspect
 import logging
-import numbers
 import os
 import time
 import typing
@@ -15,20 +14,21 @@ from annotationlib import Format
 from ._arrivals import ARRIVAL, UNMATCHED, Arrival, Wait, route_word, visitor_of
 from ._base import BaseClient, Decision, Decisions, RequestError, forbids_key
 from ._calls import Call, is_local
+from ._costs import is_cost
 from ._exemptions import is_preflight, skips
 from ._freeing import Freeing
 from ._gated_requests import CURRENT, Standing
 from ._keys import is_pending, key_bytes, key_text, wait_for
 from ._limit_headers import LimitHeaders, retry_after
+from ._limits import Limits
 from ._outcomes import BUSY, POOL_BUSY
 from ._refusal_pages import RefusalPages
 from ._requests import REFUNDABLE
-from ._route_limits import Reserving, is_quota
+from ._route_limits import Reserving, admissions_of, call_off
 from ._sqlalchemy import guard
 from ._threads import ThreadShortage
 
 SAID_AGAIN_AFTER = 60.0  # seconds
-COST_MAX = 1e12
 KEYS_MAX = 200 * 1024  # bytes of all keys, so that they fit into one command
 PRIORITY_MAX = 128
 ASKS_MAX = 4  # for a request whose key keeps getting slots back
@@ -41,7 +41,8 @@ SHIPPED = (BaseClient.acquire, BaseClient.acquire_all)  # before an application 
 class Limit:
     """One limit of a middleware. `key` is given the request and says who is limited, for a limit with `per: key`. `cost` and
     `priority` are values, or such functions; these three may be async. `used` is given the request when its response has
-    ended, and tells the real cost, or None; `cost` is then reserved. A 3xx or 4xx without a real cost is free. `skip`: what
+    ended, and tells the real cost, or None; `cost` is then reserved. `reserve` does that too, for a handler that calls set_used().
+    A 3xx or 4xx without a real cost is free. `skip`: what
     this limit does not count, as in the middleware's own `skip`. `suffix`, such as "-tokens", gives it X-RateLimit headers of its own.
     `headers=False` leaves it out of the RateLimit and X-RateLimit headers."""
     name: str
@@ -50,6 +51,7 @@ class Limit:
     priority: typing.Any = None
     used: typing.Any = None
     skip: typing.Any = ()
+    reserve: bool = False
     suffix: typing.Optional[str] = None
     headers: bool = True
 
@@ -103,7 +105,6 @@ class HttpLimit(RefusalPages):
         self._said = float("-inf")
         self._freeing = Freeing()
         self._warned = set()  # limits that were asked without a key
-        self._reserving = Reserving()
         self._route = route
         self._adaptive = set()  # limits that may have a ceiling
         self._customer = customer
@@ -208,9 +209,7 @@ class HttpLimit(RefusalPages):
             key = None if key is None and not limit.key else key_bytes(key or "-") or b"-"
             cost = (yield limit.cost(request)) if callable(limit.cost) else limit.cost
             priority = (yield limit.priority(request)) if callable(limit.priority) else limit.priority
-            is_refundable = self._reserving.applies_to(limit.name) and limit.name not in self._adaptive
-            wanted.append({"limit": limit.name, "key": key, "cost": _checked(cost), "priority": priority,
-                           "reserve": limit.used is not None or (is_refundable and REFUNDABLE)})
+            wanted.append({"limit": limit.name, "key": key, "cost": _checked(cost), "priority": priority, "reserve": self._reserve_of(limit)})
         yield from self._tell_gates(request, [one["priority"] for one in wanted])
         if not wanted:
             return Verdict({})
@@ -225,22 +224,32 @@ class HttpLimit(RefusalPages):
             yield _Flush  # a request that is let in undecided does so when it ends
         for one in wanted:
             if one["key"] == b"-" and one["limit"] not in self._warned and decisions.decided:
-                self._warn_of_missing_key(one["limit"], decisions.headers.get("RateLimit-Policy"))
-            if Reserving.is_on and decisions.admitted:
-                self._reserving.note_admission(one["limit"], decisions.headers.get("RateLimit-Policy"))
+                self._warn_of_missing_key(one["limit"])
         is_busy = not decisions.admitted and decisions.reason == BUSY  # this server is full, not the visitor's quota
         if is_busy:
             self._adaptive.add(decisions.refused_by)
         headers = {} if is_busy else self._headers.of(decisions)
         if decisions.admitted:
             calls = [self._call_of(limit, asked, one, request, arrival) for limit, asked, one in zip(counting, wanted, decisions.results)
-                     if one.reservation is not None or one.wants_report or getattr(one, "call", None)]
+                     if one.reservation is not None or one.wants_report or getattr(one, "call", None) or getattr(one, "refundable", None)]
             # A node admits from its share at once, so the answer has waited for this process. Other decisions take time of their own.
             if calls and all(getattr(one, "source", None) == "local" for one in decisions.results):
                 for call in calls:
                     call._begun = begun
             return Verdict(headers, calls)
+        if self._is_beside_route:  # first, since `refusal` may raise or be cancelled
+            call_off(admissions_of(request))
         return (yield from self._refused(request, decisions, headers, is_busy))
+
+    def _known_limits(self):
+        """A stub has none."""
+        limits = getattr(self.client, "_limits", None)
+        return limits if isinstance(limits, Limits) else None
+
+    def _reserve_of(self, limit):
+        limits = self._known_limits()
+        is_refundable = Reserving.applies_to(limits.follow(limit.name)) if limits else Reserving.is_on
+        return limit.used is not None or bool(limit.reserve) or (is_refundable and limit.name not in self._adaptive and REFUNDABLE)
 
     def _tell_gates(self, request, priorities):
         """`priorities` has an entry for each limit that counts the request."""
@@ -307,20 +316,21 @@ class HttpLimit(RefusalPages):
             return own
         others = yield from self._decide_usable(wanted[:at] + wanted[at + 1:], arrival)
         if not others.admitted:
-            with self.client._backlog() as backlog:
-                backlog.end(own.results[0].call, 0, "ignore", time.monotonic())
+            self.client._end_undecided(own.results[0].call, 0, "ignore")
         return dataclasses.replace(others, results=(*others.results[:at], *own.results, *others.results[at:])) if others.results else others
 
     def _decide_patiently(self, wanted, arrival):
-        """Asks again after `no_slot` if a settlement for that key was under way."""
+        """Asks again after a refusal that a settlement for that key may lift, if one was under way."""
         begun = time.monotonic()
         for _ in range(ASKS_MAX):
             asked = time.monotonic()
             decisions = yield from self._decide(wanted, arrival)
-            if decisions.admitted or decisions.reason != "no_slot" or not issubclass(type(self.client), BaseClient):  # nor a mock
+            if decisions.admitted or decisions.reason not in ("no_slot", "empty") or not issubclass(type(self.client), BaseClient):  # nor a mock
                 break
-            key = next((one["key"] for one in wanted if one["limit"] == decisions.refused_by), None)
-            bucket, ends = self._freeing.of(decisions.refused_by, key or b""), begun + self.client._timeout
+            refused = next((one for one in wanted if one["limit"] == decisions.refused_by), None)
+            if refused is None or (decisions.reason == "empty" and not refused["reserve"]):
+                break
+            bucket, ends = self._freeing.of(decisions.refused_by, refused["key"] or b""), begun + self.client._timeout
             while bucket.under_way and bucket.freed_at < asked and time.monotonic() < ends:
                 yield _Pause
             if bucket.freed_at < asked or time.monotonic() >= ends:
@@ -345,8 +355,10 @@ class HttpLimit(RefusalPages):
         call = Call(self.client, limit.name, decision, outgoing=False, bucket=bucket)
         call._used = limit.used and functools.partial(self._used, limit, request)  # Call() would inspect it for each request
         call._is_serverless = self._serverless
-        if decision.reservation is not None and issubclass(type(self.client), BaseClient):
-            call._keep_slot(key, asked["priority"])
+        call._is_measured = asked["reserve"] is True
+        call._is_refundable = bool(asked["reserve"] or decision.reservation)
+        if issubclass(type(self.client), BaseClient):
+            call._keep(key, asked["priority"])
         if getattr(decision, "wants_report", False) is True:  # a mock has every attribute
             self._adaptive.add(limit.name)
         if arrival and getattr(decision, "wants_first_byte", False):
@@ -355,19 +367,19 @@ class HttpLimit(RefusalPages):
 
     def _used(self, limit, request, status):
         """Raises nothing: the slot must be freed, also if a handler that failed has left no cost."""
-        untold = 0 if status is not None and 300 <= status < 500 else None  # the framework may have answered without a handler
         try:
             used = limit.used(request)
-            return untold if used is None else _checked(used)
+            return None if used is None else _checked(used)
         except Exception as error:
-            if untold is None:
-                self._complain(f"`used` failed, so the reserved cost counts: {error!r}")
-            return untold
+            if status is None or status < 300:  # otherwise the handler may have failed, or may not have run
+                self._complain(f"`used` failed, so the last report or else the reserved cost counts: {error!r}")
+            return None
 
-    def _warn_of_missing_key(self, name, policy):
+    def _warn_of_missing_key(self, name):
+        traits = (limits := self._known_limits()) and limits.traits(name)
         self._warned.add(name)
         logging.getLogger("brigade").warning("limit %s: requests without a key share one %s, and are all refused once it is used up: "
-                                             "authenticate before the limiter, or skip them", name, "quota" if is_quota(name, policy) else "bucket")
+                                             "authenticate before the limiter, or skip them", name, "quota" if traits and traits.refills_slowly else "bucket")
 
     def _complain(self, what):
         if time.monotonic() - self._said > SAID_AGAIN_AFTER:
@@ -444,6 +456,6 @@ def _as_decisions(one, limit=None):
 
 def _checked(cost):
     """A node would reject any other, and the visitor, who may have chosen it, would pass."""
-    if isinstance(cost, bool) or not (isinstance(cost, (int, numbers.Number)) and 0 <= float(cost) <= COST_MAX):
+    if not is_cost(cost):
         raise ValueError(f"brigade: expected a cost from 0 to 1e12: {cost!r}")
     return cost

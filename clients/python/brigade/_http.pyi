@@ -17,6 +17,7 @@ class Limit:
     priority: str | OfRequest | None = None
     used: Callable[[Any], Cost | None] | None = None
     skip: _Skip = ()
+    reserve: bool = False
     suffix: str | None = None
     headers: bool = True
 

@@ -10,6 +10,8 @@ import typing
 from collections.abc import Mapping, Sequence
 
 from ._costs import cost_number
+from ._limits import Limits, Traits
+from ._local_buckets import ROUNDING, Bucket, SlidingWindow, Terms, TokenBucket
 from ._requests import Part
 
 KEYS_MAX = 10_000  # of one limit that have a bucket, and as many that have terms of their own
@@ -17,25 +19,28 @@ KEY_MAX = 128  # bytes of a key that is kept as it is
 SECONDS = {"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400, "w": 604800}  # by the first letter of a unit, except for ms
 RATE = re.compile(r"(\d{1,13}(?:\.\d+)?)(k?)(?: ?/ ?| per | every )([1-9]\d{0,9})? ?(ms|s|m|h|d|w|(?:sec|second|min|minute|hr|hour|day|week)s?)", re.ASCII)
 PERCENT = re.compile(r"(\d{1,6}(?:\.\d+)?) ?%", re.ASCII)
-ROUNDING = 1e-9  # tokens
+RETRY_MAX = 5.0  # seconds that a refusal tells at most, since the nodes may be back by then
+
+
+class Taken(typing.NamedTuple):
+    """What an admission has taken, for its settlement."""
+    part: Part
+    bucket: Bucket
+    mark: float  # from the bucket
 
 
 class LocalDecision(typing.NamedTuple):
     limit: object
     remaining: int
     wait: float  # seconds; 0: this limit admits
+    taken: Taken | None = None
 
     def fields(self) -> dict[str, object]:
         """Those of a Decision."""
         marks = {"source": "client", "remaining": self.remaining}
         if self.wait == math.inf:
             return {**marks, "reason": "too_costly", "retry_after_ms": -2}
-        return {**marks, "reason": "empty", "retry_after_ms": math.ceil(1000 * self.wait)} if self.wait else marks
-
-
-class Terms(typing.NamedTuple):
-    size: float
-    per_second: float
+        return {**marks, "reason": "empty", "retry_after_ms": math.ceil(1000 * min(self.wait, RETRY_MAX))} if self.wait else marks
 
 
 class _Rate:
@@ -48,14 +53,18 @@ class _Rate:
         self.usual = Terms(tokens, tokens / (int(found[3] or 1) * SECONDS.get(found[4], SECONDS[found[4][0]]))) if tokens else None
         self._of_limit = Terms(1, 1)  # this and those of the keys are as the nodes have told them
         self._of_keys = collections.OrderedDict[bytes, Terms]()
-        self.buckets = collections.OrderedDict[bytes, tuple[float, float]]()  # tokens, and their time
+        self._is_blocked = False
+        self.buckets = collections.OrderedDict[bytes, Bucket]()
 
-    def learn(self, key: bytes, of_key: Terms, of_limit: Terms) -> None:
-        self._of_limit = of_limit
+    def learn(self, key: bytes, of_key: Terms, of_limit: Terms, *, is_blocked: bool) -> None:
+        """A limit that `is_blocked` has no terms of its own. The smallest of its keys stand for them."""
+        if is_blocked and self._is_blocked:
+            of_limit = Terms(*map(min, of_limit, self._of_limit, strict=True))
+        self._of_limit, self._is_blocked = of_limit, is_blocked
         if self._share:
             self.usual = Terms(self._share * of_limit.size, self._share * of_limit.per_second)
         self._of_keys.pop(key, None)
-        if of_key != of_limit:
+        if is_blocked or of_key != of_limit:
             _put(self._of_keys, key, of_key)
 
     def terms(self, key: bytes) -> Terms:
@@ -64,21 +73,23 @@ class _Rate:
         size, per_second = (usual * (one / limit) for usual, one, limit in zip(self.usual or (), own, self._of_limit, strict=True))
         return Terms(max(1.0, size), per_second)
 
-    def add(self, key: bytes, tokens: float, now: float) -> float:
-        """Returns the bucket's new level."""
-        size, per_second = self.terms(key)
-        level, then = self.buckets.pop(key, (size, now))
-        level = min(size, level + max(0.0, now - then) * per_second) + tokens
-        _put(self.buckets, key, (level, max(now, then)))
-        return level
+    def bucket(self, key: bytes, traits: Traits | None, now: float) -> Bucket:
+        kind = SlidingWindow if traits and traits.kind == "sliding" else TokenBucket
+        terms, bucket = self.terms(key), self.buckets.pop(key, None)
+        if bucket is None or not isinstance(bucket, kind):
+            bucket = kind(terms, now)
+        bucket.terms = terms
+        _put(self.buckets, key, bucket)
+        return bucket
 
 
 class LocalRates:
-    def __init__(self, rates: Mapping[object, str]) -> None:
+    def __init__(self, rates: Mapping[object, str], limits: Limits) -> None:
         if not isinstance(rates, Mapping):
             raise TypeError(f'local_rates: expected a rate for each limit, such as {{"api": "100/m"}}: {rates!r}')
         self._rates = {limit: _Rate(limit, text) for limit, text in rates.items()}
-        self._locks: dict[int, threading.Lock] = {}  # by process: a fork may copy one that is held
+        self._limits = limits
+        self._locks: dict[int, threading.RLock] = {}  # by process: a fork may copy one that is held
 
     def __bool__(self) -> bool:
         return bool(self._rates)
@@ -91,12 +102,11 @@ class LocalRates:
     def needs_terms(self, parts: Sequence[Part]) -> bool:
         return any(self._rate(part.limit) for part in parts)
 
-    def learn(self, parts: Sequence[Part], answers: Sequence[list[typing.Any]]) -> None:
-        for part, answer in zip(parts, answers, strict=False):
-            if len(answer) > 9 and answer[9] and (rate := self._rate(part.limit)):
-                told = [float(number) for number in answer[9]]
-                with self._lock():
-                    rate.learn(_short(part.key), Terms(*told[:2]), Terms(*told[2:]))
+    def learn(self, part: Part, told: Sequence[str]) -> None:
+        if rate := self._rate(part.limit):
+            numbers, traits = [float(number) for number in told], self._limits.traits(part.limit)
+            with self._lock():
+                rate.learn(_short(part.key), Terms(*numbers[:2]), Terms(*numbers[2:]), is_blocked=bool(traits and traits.is_blocked))
 
     def covers(self, part: Part) -> bool:
         """A percentage needs the limit's terms first."""
@@ -104,30 +114,49 @@ class LocalRates:
 
     def take(self, parts: Sequence[Part], now: float) -> dict[int, LocalDecision]:
         """Takes all costs or none. Returns a decision for the index of each part that has a local rate."""
-        decisions, taken = {}, []
+        decisions = {}
         with self._lock():
             for index, part in enumerate(parts):
-                if (rate := self._rate(part.limit)) and rate.usual:
-                    cost, key, wait = cost_number(part.cost), _short(part.key), 0.0
-                    if cost > (level := rate.add(key, 0, now)) + ROUNDING:
-                        size, per_second = rate.terms(key)
-                        wait = math.inf if cost > size + ROUNDING else (cost - level) / per_second
+                if bucket := self._bucket(part, now):
+                    cost, wait, taken = cost_number(part.cost), 0.0, None
+                    if (lacking := cost - bucket.level(now)) > ROUNDING:
+                        wait = math.inf if cost > bucket.terms.size + ROUNDING else bucket.wait(lacking, now)
                     else:
-                        level = rate.add(key, -cost, now)
-                        taken.append((rate, key, cost))
-                    decisions[index] = LocalDecision(part.limit, int(level + ROUNDING), wait)
-            if len(taken) < len(decisions):
-                for rate, key, cost in taken:
-                    rate.add(key, cost, now)
+                        taken = Taken(part, bucket, bucket.take(cost, now))
+                    decisions[index] = LocalDecision(part.limit, max(0, int(bucket.level(now) + ROUNDING)), wait, taken)
+            if any(one.wait for one in decisions.values()):
+                for one in decisions.values():
+                    if one.taken:
+                        self.settle(one.taken, 0, now)
         return decisions
+
+    def settle(self, taken: Taken, cost: object, now: float) -> None:
+        """A cost that was not reserved can only be taken back in full."""
+        used, traits = cost_number(cost), self._limits.traits(taken.part.limit)
+        if used == math.inf or (used and not (taken.part.reserve or (traits and traits.hold))):
+            return
+        with self._lock():
+            if (excess := used - cost_number(taken.part.cost)) < 0:
+                taken.bucket.refund(-excess, taken.mark, now)
+            elif traits is None or traits.charges:
+                taken.bucket.take(excess, now)
+
+    def charge(self, part: Part, now: float) -> None:
+        with self._lock():
+            if (cost := cost_number(part.cost)) < math.inf and (bucket := self._bucket(part, now)):
+                bucket.take(cost, now)
+
+    def _bucket(self, part: Part, now: float) -> Bucket | None:
+        rate = self._rate(part.limit)
+        return rate.bucket(_short(part.key), self._limits.traits(part.limit), now) if rate and rate.usual else None
 
     def reset(self, limit: object, key: bytes) -> None:
         if rate := self._rates.get(limit):
             with self._lock():
                 rate.buckets.pop(_short(key), None)
 
-    def _lock(self) -> threading.Lock:
-        return self._locks.setdefault(os.getpid(), threading.Lock())
+    def _lock(self) -> threading.RLock:
+        return self._locks.setdefault(os.getpid(), threading.RLock())
 
 
 def _put(latest: collections.OrderedDict[bytes, typing.Any], key: bytes, value: object) -> None:

@@ -15,6 +15,16 @@ REMOTE = ["CLIENT", "REMOTE"]  # this server is not the one beside the node
 type Steps = Generator[Ask, object, typing.Any]
 
 
+class RequestError(Exception):
+    """The caller's mistake, which every node would answer alike: no such limit, a key that is missing, a wrong token.
+    `code` is the first word of the node's answer."""
+
+    def __init__(self, answer: object) -> None:
+        code, _, text = str(answer).partition(" ")
+        super().__init__(text if code == "ERR" else str(answer))
+        self.code = code
+
+
 class Silence(typing.NamedTuple):
     """In place of an answer."""
     sent: bool  # the request may have reached the node
@@ -61,6 +71,14 @@ class _Refundable(int):
 REFUNDABLE = _Refundable(1)
 
 
+class _Failed(int):
+    """Equals 0."""
+
+
+# The cost of a failed request while its limit's kind is unknown: nothing for a quota, and the estimate for any other.
+FAILED = _Failed(0)
+
+
 @dataclasses.dataclass(slots=True)
 class Charge:
     """A request that takes something, so a connection must not send it again."""
@@ -82,6 +100,7 @@ class Ask:
     charge: Charge | None = None  # None: it may be repeated
     fresh: bool = False  # it needs a new connection
     pinging: float = 0.0  # seconds for the PING of an idle connection; 0: it gets none
+    was_resent: bool = False  # a connection has closed after it was sent, and it was tried on a new one
 
     def stays_open(self, *, cancelled: bool) -> bool:
         """Whether the connection stays open both ways when nobody waits for the answer. Otherwise the client ends its sending

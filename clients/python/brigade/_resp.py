@@ -1,6 +1,7 @@
 """The Redis protocol (RESP2), as far as Brigade's answers need it. No socket."""
 
 BY_USERS_OR_LIMITS = ("WRONGPASS", "NOAUTH", "NOPERM", "ERR no such limit", "ERR expected KEY", "ERR expected no ", "ERR the PRIORITY")
+UNFINISHED = ("UNAVAILABLE", "UNCERTAIN", "TRYAGAIN")  # the codes after which a settlement or report is sent again
 # Most of what a decision writes and reads.
 _KEYWORDS = {word: b"$%d\r\n%s\r\n" % (len(word), word.encode())
              for word in "BRIGADE.ACQUIRE BRIGADE.ACQUIREALL KEY COST PRIORITY EACH SLOT CALL ROUTE QUEUED".split()}

@@ -1,19 +1,19 @@
 """How a limit beside its route works with the limits that have already admitted the request. Does no I/O."""
 
-import re
-from collections.abc import MutableMapping
+from collections.abc import MutableMapping, Sequence
 from typing import Any
 
 from ._limit_headers import STANDARD, names_of_set, suffixes_in
+from ._limits import Traits
 
 ADMISSIONS = "brigade.admissions"  # in a request's environ or scope: the Verdict of each limiter that it has passed
-QUOTA_SECONDS = 3590  # a limit that takes about an hour or more to refill is a quota
 
 
-def is_quota(name: object, policy: object) -> bool | None:
-    """By the header RateLimit-Policy, which may be a mock's. None: that does not show the limit."""
-    shown = re.search(rf'"{re.escape(str(name))}";q=\d+(?:;w=(\d+))?', str(policy))
-    return int(shown[1] or 0) >= QUOTA_SECONDS if shown else None
+def admissions_of(request: Any) -> Sequence[Any]:
+    """For a request of Django, Flask or Starlette."""
+    notes = getattr(request, "META", None) or getattr(request, "environ", None) or getattr(request, "scope", None)
+    admissions: Sequence[Any] = notes.get(ADMISSIONS, ()) if notes else ()
+    return admissions
 
 
 def require_view(view: object, instead: str) -> None:
@@ -25,21 +25,25 @@ def require_view(view: object, instead: str) -> None:
 class Reserving:
     """Which of a middleware's limits must be able to refund a request. Short rates are spared that, since it costs a settlement."""
 
-    is_on = False  # this process has a route's limit
+    is_on = False  # this process has a route's limit or a gate, whose refusals are refunded
 
-    def __init__(self) -> None:
-        self._quotas: dict[object, bool] = {}
+    @classmethod
+    def applies_to(cls, traits: Traits | None) -> bool:
+        """A quota also refunds a request that fails, unless it is regional: its reservations must go to a far owner."""
+        if traits is None or (traits.is_quota and traits.mode != "regional"):
+            return True
+        return cls.is_on and (traits.kind == "sliding" or traits.refills_slowly)
 
-    def applies_to(self, name: object) -> bool:
-        return self.is_on and self._quotas.get(name, True)
 
-    def note_admission(self, name: object, policy: object) -> None:
-        if not self._quotas.get(name) and (shown := is_quota(name, policy)) is not None:
-            self._quotas[name] = shown
+def call_off(admissions: Sequence[Any]) -> None:
+    """Makes a request free for the limiters that have admitted it."""
+    for verdict in admissions:
+        for call in verdict.calls:
+            call._call_off()
 
 
 def note_verdict(notes: MutableMapping[str, Any], verdict: Any, *, beside_route: bool) -> None:
-    """A route's limit moves its RateLimit headers to the outer limiter's, and its refusal makes the request free."""
+    """A route's limit moves its RateLimit headers to the outer limiter's."""
     admissions = notes.setdefault(ADMISSIONS, [])
     for suffix in suffixes_in(verdict.headers) if verdict.status else ():  # a refusal's set stands, however few another limiter has left
         for outer in admissions:
@@ -49,6 +53,4 @@ def note_verdict(notes: MutableMapping[str, Any], verdict: Any, *, beside_route:
         for name in STANDARD:
             if name in outer.headers and name in verdict.headers:
                 outer.headers[name] += f", {verdict.headers.pop(name)}"
-        for call in outer.calls if verdict.status else ():
-            call._call_off()
     admissions.append(verdict)

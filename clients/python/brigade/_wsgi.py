@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from ._arrivals import ENTERED
-from ._calls import Call, end_calls, is_serverless, report_first_byte
+from ._calls import Call, end_calls, fail_before_body, is_serverless, report_first_byte
 from ._limit_headers import with_sets
 from ._outcomes import BUSY
 from ._route_limits import ADMISSIONS
@@ -54,13 +54,16 @@ class Body:
         self._is_closed = False
 
     def __iter__(self) -> Iterator[bytes]:
+        has_begun = False
         try:
-            for chunk in self._body:  # noqa: UP028 (`yield from` would close the body a second time)
+            for chunk in self._body:
+                has_begun = True
                 yield chunk
         except GeneratorExit:  # the body may tell its cost when it is closed
             self.close()
             raise
         except BaseException as error:
+            fail_before_body(() if has_begun else self._calls, error)
             end_calls(self._calls, error)
             raise
         end_calls(self._calls, None)

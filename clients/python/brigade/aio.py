@@ -3,6 +3,7 @@
 import asyncio
 import collections
 import contextlib
+import functools
 import math
 
 from ._base import SETTLING, BaseClient
@@ -12,7 +13,6 @@ from ._connection import keep_alive, silence_of
 from ._lines import Lines
 from ._links import LoopLink, StepTimer, end_sending
 from ._lobby import Lobby
-from ._renewals import RenewingTask
 from ._requests import LISTENING, OPENING, REMOTE, TRUSTED, Silence, Sleep
 from ._resp import Failure, decode, encode
 
@@ -76,9 +76,14 @@ class AsyncClient(BaseClient):
 
     _spawn = _start
 
-    def _keep(self, renewal):
-        """Returns what stops it."""
-        return RenewingTask(renewal).stop
+    def _spawner(self):
+        """Returns what runs steps in the present event loop, from any thread."""
+        return functools.partial(self._spawn_in, asyncio.get_running_loop())
+
+    def _spawn_in(self, loop, steps):
+        with contextlib.suppress(RuntimeError):  # it is closed
+            return bool(loop.call_soon_threadsafe(self._start, steps))
+        return False
 
     def _lines(self):
         return self._pool().lines

@@ -10,7 +10,7 @@ from ._channel import Host
 from ._connection import Clock, Connection, silence_of
 from ._lines import Lines
 from ._links import ThreadLink
-from ._renewals import Watcher
+from ._renewals import started
 from ._requests import LISTENING, REMOTE, Silence, Sleep
 from ._resp import Failure, encode
 
@@ -24,7 +24,6 @@ class Client(BaseClient):
     def __init__(self, nodes, **options):
         super().__init__(nodes, **options)
         self._process = os.getpid()
-        self._calls = Watcher()
         self._waiting = self._new_lines()
 
     def close(self):
@@ -41,15 +40,9 @@ class Client(BaseClient):
     def __exit__(self, *_):
         self.close()
 
-    def _watcher(self):
-        if self._calls.process != os.getpid():  # the parent goes on to renew its calls
-            self._calls = Watcher()
-        return self._calls
-
-    def _keep(self, renewal):
-        """Returns what stops it."""
-        (watcher := self._watcher()).add(renewal)
-        return lambda: watcher.stop(renewal)
+    def _spawner(self):
+        """Returns what runs steps for the present caller, from any thread."""
+        return self._spawn
 
     def _lines(self):
         if self._waiting.process != os.getpid():  # the threads that wait are the parent's
@@ -67,8 +60,7 @@ class Client(BaseClient):
         self._run(steps)
 
     def _spawn(self, steps):
-        with contextlib.suppress(RuntimeError):  # the interpreter is ending, or has no thread left
-            threading.Thread(target=self._run, args=[steps], daemon=True).start()
+        return started(threading.Thread(target=self._run, args=[steps], daemon=True))
 
     def _run_later(self, seconds, steps):
         _later(seconds, lambda: self._run(steps))
@@ -107,6 +99,7 @@ class Client(BaseClient):
                 answer = self._on(connection, ask, request, clock)
                 if not (isinstance(answer, Silence) and answer.closed) or answer.sent and ask.charge:
                     return answer
+                ask.was_resent = answer.sent
         try:
             connection = Connection(ask.node.host, ask.node.port, ask.node.tls)
         except OSError as error:
@@ -172,8 +165,7 @@ class Client(BaseClient):
     def _listen_later(self, connection, ask, cancelled):
         if not ask.stays_open(cancelled=cancelled):
             connection.stop_sending()
-        with contextlib.suppress(RuntimeError):  # the interpreter is ending, or has no thread left
-            threading.Thread(target=self._listen, args=(connection, ask), daemon=True).start()
+        started(threading.Thread(target=self._listen, args=(connection, ask), daemon=True))
 
     def _listen(self, connection, ask):
         answer = lost = Silence(sent=True, closed=True)
@@ -190,5 +182,4 @@ class Client(BaseClient):
 def _later(seconds, action):
     timer = threading.Timer(seconds, action)
     timer.daemon = True
-    with contextlib.suppress(RuntimeError):  # the interpreter is ending, or has no thread left
-        timer.start()
+    started(timer)

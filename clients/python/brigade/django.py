@@ -16,7 +16,7 @@ from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from typing import Any, cast
 
 from ._arrivals import ENTERED, UNMATCHED, Wait, since_entered, since_stamp, wsgi_addresses, wsgi_wait
-from ._calls import Call, end_calls, is_serverless, report_first_byte
+from ._calls import Call, end_calls, fail_before_body, is_serverless, report_first_byte
 from ._django_gates import serve_gated, watch_handlers
 from ._django_pools import guard_database
 from ._django_views import ROUTE_LIMITS, Respond, deferred, frame_views, framed, is_async
@@ -122,7 +122,7 @@ class RateLimit(HttpLimit):
                 response.streaming_content = watch(response.streaming_content, verdict.calls)
                 _streaming.calls = [*getattr(_streaming, "calls", ()), *verdict.calls]
             elif not (getattr(response, "is_async", False) or (getattr(response, "file_to_stream", None) and not self._serverless)):  # a file keeps sendfile
-                response.streaming_content = _watch(response.streaming_content, verdict.calls)
+                response.streaming_content = _watch(response.streaming_content, verdict.calls, has_begun=False)
         else:  # a middleware before this one may replace the response, and never close it
             end_calls(verdict.calls)
         return response
@@ -286,14 +286,17 @@ def _end_dropped(**_: object) -> None:
     end_calls(vars(_streaming).pop("calls", ()))
 
 
-def _watch(content: Iterator[bytes], calls: Sequence[Call]) -> Iterator[bytes]:
+def _watch(content: Iterator[bytes], calls: Sequence[Call], *, has_begun: bool = True) -> Iterator[bytes]:
     try:
-        yield from content
+        for part in content:
+            has_begun = True
+            yield part
     except GeneratorExit:  # the calls end when the response is closed
         for call in calls:
             call.outcome = "left"
         raise
     except Exception as error:
+        fail_before_body(() if has_begun else calls, error)
         end_calls(calls, error)
         raise
     if is_serverless(calls):

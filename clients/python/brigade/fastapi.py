@@ -318,6 +318,8 @@ async def _serve(calls, app, scope, receive, send):
     except BaseException as error:
         if isinstance(error, ClientDisconnect) and not has_begun:
             tell("status", 400)  # as FastAPI answers when it reads the body itself
+        elif isinstance(error, asyncio.CancelledError) and not has_begun:
+            tell("status", None)  # the handler has not failed
         end(error)
         raise
     finally:

@@ -84,6 +84,7 @@ class RateLimit(HttpLimit):
         if verdict.status:
             return _refusal_of(verdict)
         for call in verdict.calls:
+            call._is_socket = getattr(request.url_rule, "websocket", False)
             if CALLS in request.environ:
                 request.environ[CALLS].append(call)
             else:  # dispatched without WSGI, as in a test_request_context()
