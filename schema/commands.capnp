@@ -193,6 +193,7 @@ struct StrictBatch {
     call @6 :Common.CallName;
     settler @7 :UInt64;
     callsOff @8 :Bool;
+    step @9 :Common.CallStep;
   }
 }
 
@@ -338,6 +339,16 @@ struct Reservation {
   settler @22 :UInt64;
   overdraft @23 :Int64;
   told @24 :List(UInt64);
+  renewed @25 :Renewed;
+
+  struct Renewed {
+    age @0 :Int64;
+    counted @1 :Int64;
+    hasFinalCost @2 :Bool;
+    finalCost @3 :Int64;
+    isRegained @4 :Bool;
+    overdraft @5 :Int64;
+  }
 }
 
 # Where to look, as a walk through the records has it.

@@ -118,6 +118,7 @@ struct LimitSpec {
   sliding @36 :Bool;
   keepInMemory @37 :Bool;
   slowBelowOne @38 :Bool;
+  chargesExcess @39 :Bool;
 
   struct Adapt {
     minSlots @0 :UInt32;
@@ -201,6 +202,13 @@ struct OpenUse {
 struct CallName {
   number @0 :UInt64;
   user @1 :UInt64;
+}
+
+struct CallStep {
+  act @0 :UInt8;  # node::CallStep::Act
+  hasEstimate @1 :Bool;
+  estimate @2 :Int64;
+  isOld @3 :Bool;
 }
 
 struct UseReport {

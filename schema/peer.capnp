@@ -360,6 +360,8 @@ struct DecisionReply {
   spared @25 :Bool;
   emptyIn @26 :Int64;
   hasPlace @27 :Bool;
+  isHeldUp @28 :Bool;
+  extra @29 :Int64;
 }
 
 struct DecisionRequests {
@@ -428,6 +430,7 @@ struct SettlementRequest {
   settler @13 :UInt64;
   forgets @14 :Bool;
   callsOff @15 :Bool;
+  step @16 :Common.CallStep;
 }
 
 struct SettlementReply {
@@ -447,6 +450,7 @@ struct ForwardedSettleRequest {
   user @5 :UInt64;
   actual @6 :Int64;
   outcome @7 :Slots.RequestOutcome;
+  step @8 :Common.CallStep;
 }
 
 enum SettleVerdict {

@@ -73,4 +73,5 @@ struct RelayedDecision {
   slotSecret @19 :UInt64;
   slotUser @20 :UInt64;
   emptyIn @21 :Int64;
+  extra @22 :Int64;
 }

@@ -106,6 +106,8 @@ struct SlotRenewRequest {
   idHigh @2 :UInt64;
   idLow @3 :UInt64;
   disowns @4 :Bool;
+  hasCost @5 :Bool;
+  cost @6 :Int64;
 }
 
 struct SlotRenewed {

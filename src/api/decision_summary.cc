@@ -62,7 +62,9 @@ std::optional<ShownTokens> append_headers(LimitHeaders& told, const std::string&
   }
   const auto window = seconds_up(decision.rate.time_for(decision.burst));
   policy += separator;
-  policy += '"' + limit + "\";q=" + std::to_string(decision.burst.floor());
+  // With credit and overage, so that a client can subtract what is left.
+  const std::int64_t size = std::max(decision.burst + decision.extra, decision.remaining).floor();
+  policy += '"' + limit + "\";q=" + std::to_string(size);
   policy += ";w=" + std::to_string(window);
   const std::int64_t remaining =
       std::max<std::int64_t>(is_shadow ? 1 : 0, decision.remaining.floor());
@@ -75,7 +77,7 @@ std::optional<ShownTokens> append_headers(LimitHeaders& told, const std::string&
     const std::int64_t next_s = is_paused ? wait_seconds(decision.retry_after) : *more;
     const std::int64_t reset_s = is_exhausted ? std::min(retry_s, next_s) : next_s;
     state += ";t=" + std::to_string(reset_s);
-    return ShownTokens{.burst = decision.burst.floor(), .remaining = remaining, .reset_s = reset_s};
+    return ShownTokens{.burst = size, .remaining = remaining, .reset_s = reset_s};
   }
   return std::nullopt;
 }

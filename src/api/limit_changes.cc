@@ -140,6 +140,9 @@ ChangeEvent limit_event(const node::ChangedLimit& limit, std::size_t most_terms)
   if (before != nullptr && after != nullptr && after->slow_below_one && !before->slow_below_one) {
     differing.before->keep_in_memory = bucket::may_have_low_rates(*before);
   }
+  if (before != nullptr && after != nullptr && before->takes_excess() != after->takes_excess()) {
+    (before->takes_excess() ? differing.after : differing.before)->frees = true;
+  }
   const auto fields = compare_fields(differing);
   const std::size_t more = differing.left_out;
   ChangeEvent event{.limit = (after != nullptr ? after : before)->name,

@@ -8,6 +8,8 @@
 #include <string_view>
 
 #include "bucket/outcome.h"
+#include "node/types/decision.h"
+#include "node/types/reservations.h"
 
 namespace brigade::api {
 
@@ -31,11 +33,17 @@ constexpr const char* kRateDoesNotAdapt =
 
 // Why a renewal failed.
 constexpr const char* kNotRenewable =
-    "only a slot can be renewed, and only when all members run a program that knows renewals: see "
-    "`brigade members`";
-constexpr const char* kSlotGone =
-    "the slot has ended: it was settled, or not renewed within `hold`, or a crash has lost it";
+    "until every member runs a newer program, only a slot can be renewed: see `brigade members`";
+constexpr const char* kRenewalTooLate =
+    "the reservation or slot has ended: it was settled, or not renewed in time, or a crash has "
+    "lost it";
 constexpr const char* kRenewalUnconfirmed =
-    "the shard's leader or the node that took the slot did not answer in time: renew it again";
+    "the shard's leader or the node that issued it did not answer in time: renew it again";
+
+// For how long a renewal keeps its slot or reservation.
+[[nodiscard]] inline std::int64_t renewed_ms(const node::SettleReply& reply) {
+  const bool is_slot = reply.hold > base::Duration::zero();
+  return (is_slot ? reply.hold : node::Reservations::kRenewedFor) / base::milliseconds(1);
+}
 
 }  // namespace brigade::api

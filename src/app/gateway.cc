@@ -54,7 +54,10 @@ void Gateway::serve(node::Node& node, api::AdminService* admin) {
 // this node's own died with it; one that it keeps as a shard's leader may live on, charged.
 inline void Gateway::check_still_valid(node::Decision& decision, node::Ticket ticket,
                                        base::TimePoint fast) {
-  if (!decision.admitted() || fast < decision.valid_until) {
+  if (!decision.admitted()) {
+    return node::shorten_held_up_waits(decision);
+  }
+  if (fast < decision.valid_until) {
     return;
   }
   // The advance of a quota has counted it.
@@ -403,12 +406,6 @@ std::optional<Gateway::Waiting> Gateway::end_wait(node::Ticket ticket) {
 
 void Gateway::deliver(const std::vector<node::SettleAnswer>& answers) {
   for (const node::SettleAnswer& answer : answers) {
-    if (const std::string& limit = answer.reply.uncharged_by;
-        !limit.empty() && warned_uncharged_.insert(limit).second) {
-      log_warning({limit,
-                   ": a call used more than it had reserved. That is billed, but takes no "
-                   "quota, credit or overage: declare `overdraft: charge`"});
-    }
     if (const auto waiting = end_wait(answer.ticket)) {
       waiting->receiver->settled(waiting->token, answer.reply);
     }

@@ -241,7 +241,6 @@ class Gateway final : public api::DecisionService {
   std::map<std::pair<api::Protocol, std::string>, base::TimePoint>
       warn_again_;  // of refused clients
   base::TimePoint warn_undecided_again_{};
-  std::set<std::string> warned_uncharged_;
   std::map<std::string, base::TimePoint, std::less<>> warn_not_offered_again_;  // by limit
   std::map<std::string, base::TimePoint, std::less<>> warn_no_queue_again_;     // by limit
   std::map<std::string, base::TimePoint> replaced_at_;                          // by limit

@@ -171,7 +171,7 @@ Tokens Bill::count(Tokens cost, Counting counting) {
     note_terms(true);
   }
   const Tokens untaken = counter_.count(policy_, age_, cost, counting);
-  if (counting != Counting::kCharge || policy_.charges) {
+  if (counting != Counting::kCharge || policy_.takes_excess()) {
     note_unpaid(untaken);
   }
   notice();
@@ -235,7 +235,7 @@ void Bill::in_ended_window(const Step& step) {
 
 Tokens Bill::add_excess(Tokens excess, bool only_use) {
   const bool is_free = only_use || policy_.exempt;
-  if (policy_.charges && !is_free) {
+  if (policy_.takes_excess() && !is_free) {
     const Tokens untaken = counter_.take(policy_, age_, excess);
     note_unpaid(untaken);
     return untaken;

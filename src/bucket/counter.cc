@@ -146,7 +146,7 @@ Tokens Counter::left(const LimitSpec& policy, const CounterAge& age) const {
       return countable(all);
     }
   }
-  return std::max(level_of(*this, whole, age), policy.charges ? -debt : Tokens{});
+  return std::max(level_of(*this, whole, age), policy.may_owe() ? -debt : Tokens{});
 }
 
 bool Counter::fits(const LimitSpec& policy, const CounterAge& age, Tokens cost,
@@ -177,7 +177,7 @@ Tokens Counter::take(const LimitSpec& policy, const CounterAge& age, Tokens cost
 }
 
 Tokens Counter::charge(const LimitSpec& policy, const CounterAge& age, Tokens cost) {
-  if (policy.charges) {
+  if (policy.takes_excess()) {
     return take(policy, age, cost);
   }
   used = countable(used + cost);

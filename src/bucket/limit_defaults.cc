@@ -43,12 +43,16 @@ bool may_have_low_rates(const LimitSpec& spec) {
 }
 
 void resolve_defaults(LimitSpec& declared, bool is_current) {
+  declared.charges_excess =
+      is_current && !declared.charges && !declared.frees && declared.has_tokens();
+  declared.frees = false;
   declared.slow_below_one = false;
   declared.keep_in_memory = declared.keep_in_memory && is_current;
   declared.slow_below_one = is_current && !declared.keep_in_memory && may_have_low_rates(declared);
 }
 
 void show_former_defaults(LimitSpec& stored, std::span<const KeyTerms> by_hand) {
+  stored.frees = stored.has_tokens() && !stored.takes_excess();
   if (stored.slow_below_one || stored.keep_in_memory || !may_have_low_rates(stored)) {
     return;
   }

@@ -109,6 +109,7 @@ struct LimitSpec {
   WindowStart window_start = {};
   bool sliding = false;  // `window: sliding`: a strict limit without calendar windows
   bool charges = false;  // `overdraft: charge`: a cost known only afterwards is taken below zero
+  bool frees = false;    // `overdraft: free`. Only declared and shown: see charges_excess
   bool unused_keep = false;
   std::int64_t max_keys = 1'000'000;
   // By key. Only as it is declared and shown: each shard has the terms of its own keys.
@@ -132,6 +133,8 @@ struct LimitSpec {
   // Rates below kInMemoryFrom are slow, however soon they refill. Never declared or shown: see
   // limit_defaults.h.
   bool slow_below_one = false;
+  // With neither `overdraft`: a settlement above its estimate is charged. Set like slow_below_one.
+  bool charges_excess = false;
   bool exempt = false;     // only in a key's policy (key_policy.h): never declared or sent
   std::uint32_t plan = 0;  // likewise: the plan_id() of the key's plan
   friend bool operator==(const LimitSpec&, const LimitSpec&) = default;
@@ -211,10 +214,15 @@ struct LimitSpec {
     return priority.empty() ? burst : burst.scaled(kOne - reserved(priority), kOne);
   }
 
-  // How far below zero a bucket may fall (protocol 6.12): a burst, but no more than can be counted.
+  // Whether a cost above a reservation takes tokens (protocol 6.12).
+  [[nodiscard]] bool takes_excess() const { return charges || charges_excess; }
+  // Whether that may leave a bucket in debt. Otherwise it takes only what is left.
+  [[nodiscard]] bool may_owe() const { return charges || (charges_excess && owes_by_default()); }
+  [[nodiscard]] bool owes_by_default() const;
+  // How far below zero a bucket may fall: a burst, but no more than can be counted.
   [[nodiscard]] base::Tokens debt() const {
-    return charges ? std::min(burst, base::Tokens::micro(base::Tokens::kMaxMicro) - burst)
-                   : base::Tokens{};
+    return may_owe() ? std::min(burst, base::Tokens::micro(base::Tokens::kMaxMicro) - burst)
+                     : base::Tokens{};
   }
   // What must be there for this cost. Looking takes nothing, but needs more than an empty bucket
   // where there may be debt.

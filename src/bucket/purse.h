@@ -1,6 +1,7 @@
 // What a key of a calendar quota may take beyond its quota: credit and overage (protocol 6.20).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include "base/tokens.h"
@@ -22,7 +23,7 @@ struct OpenUse {
   // Billed at its estimate in this window and in the one before, and not settled.
   base::Tokens open = {};
   base::Tokens previous_open = {};
-  // Used above an estimate, and only billed: the limit lacks `overdraft: charge`.
+  // Used above an estimate, and only billed: the limit has `overdraft: free`.
   base::Tokens uncharged = {};
   base::Tokens previous_uncharged = {};
   base::Tokens unpaid = {};  // used when nothing could take it; refunds go to this first
@@ -63,6 +64,10 @@ struct Purse {
 
   // What can be drawn, if the key's terms allow so much overage in a window.
   [[nodiscard]] base::Tokens room(base::Tokens overage) const;
+  // What the key may use in this window beyond its quota, including what it has used of that.
+  [[nodiscard]] base::Tokens extra(base::Tokens overage) const {
+    return std::min(room(overage) + drawn.total(), base::Tokens::micro(base::Tokens::kMaxMicro));
+  }
   // Requires: the amount is within room().
   void draw(base::Tokens amount);
   // Takes back up to `most` of what a request drew so many windows ago, the dearest tokens first.

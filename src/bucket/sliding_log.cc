@@ -15,16 +15,34 @@ Duration sliding_length(const LimitSpec& policy) {
                   kSlidingLengthMax);
 }
 
+Duration sliding_step(Duration at, Duration length) {
+  const Duration step = length / kSlidingSteps + Duration(1);
+  return (at + step - Duration(1)) / step * step;
+}
+
+bool is_large_window(const LimitSpec& spec, const KeyTerms& terms) {
+  return spec.sliding && (terms.rate.period > base::seconds(86'400) ||
+                          terms.rate.amount > base::Tokens::whole(100'000));
+}
+
+bool is_large_window(const LimitSpec& spec) {
+  const auto is_large = [&](const KeyTerms& terms) { return is_large_window(spec, terms); };
+  return spec.sliding && (spec.charges || is_large({.rate = spec.declared}) ||
+                          std::ranges::any_of(spec.plans.list(), is_large, &Plan::terms) ||
+                          std::ranges::any_of(spec.keys, is_large, &NamedKeyTerms::terms) ||
+                          std::ranges::any_of(spec.match.list(), [&](const Pattern& one) {
+                            return is_large(spec.match.terms_of(one));
+                          }));
+}
+
 base::Status validate_sliding(const DeclaredRate& rate, base::Tokens burst) {
   if (rate.period > kSlidingLengthMax) {
     return base::Error{
-        "rate: expected at most 24h with `window: sliding`: for a longer time, use a calendar "
-        "quota such as `window: week`"};
+        "rate: expected at most 31d with `window: sliding`: for a longer time, use a calendar "
+        "quota such as `window: year`"};
   }
-  if (rate.amount < base::Tokens::whole(1) || rate.amount > kSlidingNumberMax) {
-    return base::Error{
-        "rate: expected 1 to 100000 tokens with `window: sliding`: for more, use a token bucket, "
-        "which is the same `rate` without `window`"};
+  if (rate.amount < base::Tokens::whole(1)) {
+    return base::Error{"rate: expected at least 1 token with `window: sliding`"};
   }
   if (burst != rate.amount) {
     return base::Error{
@@ -39,8 +57,8 @@ base::Status validate_sliding(const LimitSpec& spec) {
   }
   for (const auto& [has, field] :
        {std::pair(spec.has_windows(), "a calendar window"),
-        std::pair(spec.has_slots(), "in_flight"), std::pair(spec.charges, "overdraft"),
-        std::pair(spec.adapt != AdaptSpec(), "adapt"), std::pair(spec.regional, "regional"),
+        std::pair(spec.has_slots(), "in_flight"), std::pair(spec.adapt != AdaptSpec(), "adapt"),
+        std::pair(spec.regional, "regional"),
         std::pair(spec.spread != Spread::kBySize, "spread")}) {
     if (has) {
       return base::Error{std::string(field) +
@@ -79,6 +97,9 @@ std::size_t SlidingLog::add(const Entry& entry) {
   if (index > first_ && sums_[index - 1].at == entry.at) {
     --index;
   } else {
+    if (sums_.size() == sums_.capacity()) {
+      sums_.reserve(sums_.size() + sums_.size() / 2 + 1);
+    }
     sums_.insert(sums_.begin() + static_cast<std::ptrdiff_t>(index),
                  {.at = entry.at, .length = entry.length, .micro = before(index)});
   }
@@ -89,8 +110,11 @@ std::size_t SlidingLog::add(const Entry& entry) {
 }
 
 std::size_t SlidingLog::find(Duration at) const {
-  const std::size_t index = after(at);
-  return index > first_ && sums_[index - 1].at == at ? index - 1 - first_ : size();
+  const std::size_t index = std::max(first_, after(at - Duration(1)));
+  const bool has =
+      index < sums_.size() &&
+      (sums_[index].at == at || sums_[index].at == sliding_step(at, sums_[index].length));
+  return has ? index - first_ : size();
 }
 
 void SlidingLog::lower(std::size_t position, base::Tokens cost) {
@@ -104,7 +128,8 @@ void SlidingLog::lower(std::size_t position, base::Tokens cost) {
 }
 
 void SlidingLog::pop_oldest() {
-  if (++first_ <= size()) {
+  // The sums include the entries that are gone, and must not overflow.
+  if (++first_ <= size() / 2 && before(first_) < base::Tokens::kMaxMicro) {
     return;
   }
   std::vector<Sum> open(sums_.begin() + static_cast<std::ptrdiff_t>(first_), sums_.end());

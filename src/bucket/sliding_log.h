@@ -6,21 +6,27 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "bucket/limit_spec.h"
 
 namespace brigade::bucket {
 
-constexpr base::Duration kSlidingLengthMax = base::seconds(86'400);
-// A reset deletes all entries of a key in one step, on every replica.
-constexpr base::Tokens kSlidingNumberMax = base::Tokens::whole(100'000);
+constexpr base::Duration kSlidingLengthMax = base::seconds(31 * 86'400);
+// A window with more tokens rounds the times of its entries up, to so many steps of its length.
+constexpr std::int64_t kSlidingSteps = 512;
+[[nodiscard]] base::Duration sliding_step(base::Duration at, base::Duration length);
 
 // The window has `burst` tokens. This is the rate's period, unless an older override has a burst
 // that is not the number in its rate.
 [[nodiscard]] base::Duration sliding_length(const LimitSpec& policy);
 
 base::Status validate_sliding(const LimitSpec& spec);
+// Whether the limit, or a key of it with these terms, is a sliding window that needs cluster
+// version 15.
+[[nodiscard]] bool is_large_window(const LimitSpec& spec);
+[[nodiscard]] bool is_large_window(const LimitSpec& spec, const KeyTerms& terms);
 // Whether a sliding window can have these terms.
 base::Status validate_sliding(const DeclaredRate& rate, base::Tokens burst);
 
@@ -38,9 +44,14 @@ class SlidingLog {
   [[nodiscard]] base::Duration wait(base::Tokens most, base::Duration length,
                                     base::Duration now) const;
 
+  // Whether the next entry of a window with this number may keep its time. Fractional costs can
+  // make many entries of a small number.
+  [[nodiscard]] bool has_room_for_exact_times(base::Tokens number) const {
+    return number <= base::Tokens::whole(kSlidingSteps) && std::cmp_less(size(), kSlidingSteps);
+  }
   // Entries of one time become one. Returns its position.
   std::size_t add(const Entry& entry);
-  // The position of the entry of this time, or size().
+  // The position of the entry with an admission of this time, or size().
   [[nodiscard]] std::size_t find(base::Duration at) const;
   // Lowers an entry's cost, and removes it at zero. Requires: cost <= that of the entry.
   void lower(std::size_t position, base::Tokens cost);
@@ -51,6 +62,7 @@ class SlidingLog {
   // The oldest comes first.
   [[nodiscard]] Entry operator[](std::size_t position) const;
   [[nodiscard]] std::size_t size() const { return sums_.size() - first_; }
+  [[nodiscard]] std::size_t bytes() const { return sums_.capacity() * sizeof(Sum); }
   [[nodiscard]] bool empty() const { return size() == 0; }
   // A key that gets a longer window keeps its old one until its next admission.
   [[nodiscard]] base::Duration newest_length() const { return sums_.back().length; }

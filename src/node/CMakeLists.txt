@@ -201,6 +201,7 @@ brigade_room(node
     leader/owner_path.cc
     leader/repeated_requests.cc
     leader/shard_leader.cc
+    leader/shard_leader_settlements.cc
     lease/key_borrower.cc
     lease/share_bucket.cc
     lease/shared_limit.cc
@@ -208,6 +209,7 @@ brigade_room(node
     owner/chunk_sizes.cc
     owner/in_memory_buckets.cc
     owner/owned_buckets.cc
+    owner/owned_buckets_settlements.cc
     owner/prepaid_buckets.cc
     owner/strict_batches.cc
     shard/replica.cc
@@ -215,11 +217,13 @@ brigade_room(node
     shard/record_pages.cc
     store/request_ids.cc
     store/strict_limits.cc
+    store/strict_limits_settlements.cc
     store/strict_refunds.cc
     features/sliding/store/sliding_windows.cc
     store/token_store.cc
     types/actions.cc
     types/quota_calls.cc
     types/records.cc
+    types/reservation_id.cc
     types/reservations.cc
   DEPS brigade_base brigade_adapt brigade_bucket brigade_forecast brigade_raft brigade_gossip)

@@ -116,9 +116,6 @@ std::optional<Decision> Node::pause(const PauseRequest& request, Ticket ticket, 
 
 std::optional<SettleReply> Node::settle_reservation(const SettleRequest& request, Ticket ticket,
                                                     Instant now) {
-  if (request.renews && !request.id.is_slot()) {
-    return SettleReply{.verdict = SettleVerdict::kBadRequest};
-  }
   if (request.report) {
     return decisions_.report(request, ticket, now);
   }
@@ -132,10 +129,7 @@ std::optional<SettleReply> Node::settle_reservation(const SettleRequest& request
   if (request.id.sequence == 0 || request.id.is_slot()) {
     return slots_.settle(request, ticket, now);
   }
-  if (!request.actual) {
-    return SettleReply{.verdict = SettleVerdict::kBadRequest};
-  }
-  return reservations_.settle(request.id, *request.actual, ticket, now, request.outcome);
+  return reservations_.settle(request, ticket, now);
 }
 
 // ---- peers ----

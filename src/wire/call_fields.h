@@ -11,6 +11,12 @@ void fields(auto io, Is<node::CallName> auto& call) {
   FIELD(User, call.user);
 }
 
+void fields(auto io, Is<node::CallStep> auto& step) {
+  CHOICE(Act, step.act, node::CallStep::Act::kNote, "act");
+  FLAGGED(Estimate, step.estimate, held);
+  FIELD(IsOld, step.is_old);
+}
+
 void fields(auto io, Is<node::UseReport> auto& report) {
   FIELD(Used, report.used, held);
   FIELD(Age, report.age, span);

@@ -115,6 +115,7 @@ void fields(auto io, Is<bucket::LimitSpec> auto& spec) {
   FIELD(ClientReset, spec.client_reset);
   FIELD(KeepInMemory, spec.keep_in_memory);
   FIELD(SlowBelowOne, spec.slow_below_one);
+  FIELD(ChargesExcess, spec.charges_excess);
   FIELD(Regional, spec.regional);
   FIELD(Predict, spec.sizing.predict);
   FIELD(Charges, spec.charges);

@@ -40,6 +40,8 @@ void fields(auto io, Is<node::DecisionReply> auto& message) {
   FIELD(Logged, message.logged);
   FIELD(Spared, message.spared);
   FIELD(HasPlace, message.has_place);
+  FIELD(IsHeldUp, message.is_held_up);
+  FIELD(Extra, message.extra, held);
   FIELD(Call, message.call);
   FIELD(Exempt, message.exempt);
   FIELD(Declined, message.declined);
@@ -66,6 +68,7 @@ void fields(auto io, Is<node::SettlementRequest> auto& message) {
   FIELD(Forgets, message.forgets);
   FIELD(CallsOff, message.calls_off);
   FLAGGED(Melted, message.melted, held);
+  STRUCT_IF_ANY(Step, message.step);
 }
 
 void fields(auto io, Is<node::SettlementReply> auto& message) {
@@ -82,6 +85,7 @@ void fields(auto io, Is<node::ForwardedSettleRequest> auto& message) {
   FIELD(User, message.reservation.user);
   CHOICE(Outcome, message.outcome, bucket::Outcome::kLeft, "outcome");
   FIELD(Actual, message.actual, held);
+  STRUCT_IF_ANY(Step, message.step);
 }
 
 void fields(auto io, Is<node::ForwardedSettleReply> auto& message) {

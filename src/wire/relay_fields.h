@@ -47,6 +47,7 @@ void fields(auto io, Is<node::Decision> auto& decision) {
   FIELD(Remaining, decision.remaining, tokens);
   FIELD(RetryAfter, decision.retry_after, wait);
   FIELD(Burst, decision.burst, held);
+  FIELD(Extra, decision.extra, held);
   FIELD(OwnBurst, decision.own_burst, held);
   EXACT_RATE(Rate, decision.rate);
   FLAGGED(Overdraft, decision.overdraft, held);

@@ -7,6 +7,14 @@
 
 namespace brigade::wire {
 
+void fields(auto io, Is<node::Reservation::Renewed> auto& renewed) {
+  FIELD(Age, renewed.age, span);
+  FIELD(Counted, renewed.counted, held);
+  FIELD(Overdraft, renewed.overdraft, held);
+  FLAGGED(FinalCost, renewed.final_cost, held);
+  FIELD(IsRegained, renewed.is_regained);
+}
+
 // Whether its amounts fit together is for node::consistent to say.
 void fields(auto io, Is<node::Reservation> auto& one) {
   BITS(Id, one.id);
@@ -33,6 +41,7 @@ void fields(auto io, Is<node::Reservation> auto& one) {
   FIELD(Settler, one.settler);
   LIST_IF_ANY(Told, one.told.numbers);
   FIELD(Overdraft, one.overdraft, held);
+  STRUCT_IF_ANY(Renewed, one.renewed);
 }
 
 void fields(auto io, Is<node::Settled> auto& settled) {

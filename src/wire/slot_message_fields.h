@@ -31,6 +31,7 @@ void fields(auto io, Is<node::SlotRenewRequest> auto& message) {
   FIELD(Ticket, message.ticket);
   BITS(Id, message.id);
   FIELD(Disowns, message.disowns);
+  FLAGGED(Cost, message.cost, held);
 }
 
 void fields(auto io, Is<node::SlotRenewed> auto& message) {

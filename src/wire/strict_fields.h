@@ -37,6 +37,7 @@ void fields(auto io, Is<node::StrictSettle> auto& settle) {
   STRUCT_IF_ANY(Call, settle.call);
   FIELD(Settler, settle.settler);
   FIELD(CallsOff, settle.calls_off);
+  STRUCT_IF_ANY(Step, settle.step);
 }
 
 void fields(auto io, Is<node::StrictBatch> auto& command) {

@@ -224,30 +224,30 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
     spec.name = reader.text(inner, "a name");
     missing.erase("name");
   };
-  Reader::Fields fields{
-      {"name", name},
-      {"rate", limit_rate(reader, spec, missing)},
-      {"burst", burst},
-      {"per", reader.choice(spec.per_key, {{"key", true}})},
-      {"mode",
-       reader.choice(mode, {{"shared", bucket::Mode::kShared}, {"strict", bucket::Mode::kStrict}})},
-      {"spread", spread(reader, spec)},
-      {"bucket", reader.section("max: 100", bucket)},
-      {"lend", reader.section("enabled: false", lend)},
-      {"fairness", fairness(reader, spec)},
-      {"priorities", priorities(reader, spec)},
-      {"window", window(reader, spec, has_window)},
-      {"time_zone", start.time_zone()},
-      {"starts_on", start.starts_on()},
-      {"queue", reader.section("max_wait: 5s", queue)},
-      {"on_isolated", [](const YamlNode& /*skipped*/) {}},
-      {"overdraft", reader.choice(spec.charges, {{"free", false}, {"charge", true}})},
-      {"notify_at", notify_at_field(reader, spec)},
-      {"in_flight", reader.count(spec.in_flight, 1, bucket::kInFlightMax)},
-      {"max_pause", reader.duration(spec.max_pause)},
-      {"hold", reader.duration(spec.hold)},
-      {"adapt", adapt(reader, spec.adapt)},
-      {"ban", ban_field(reader, spec.ban)}};
+  std::optional<bool> charges;
+  Reader::Fields fields{{"name", name},
+                        {"rate", limit_rate(reader, spec, missing)},
+                        {"burst", burst},
+                        {"per", reader.choice(spec.per_key, {{"key", true}})},
+                        {"mode", reader.choice(mode, {{"shared", bucket::Mode::kShared},
+                                                      {"strict", bucket::Mode::kStrict}})},
+                        {"spread", spread(reader, spec)},
+                        {"bucket", reader.section("max: 100", bucket)},
+                        {"lend", reader.section("enabled: false", lend)},
+                        {"fairness", fairness(reader, spec)},
+                        {"priorities", priorities(reader, spec)},
+                        {"window", window(reader, spec, has_window)},
+                        {"time_zone", start.time_zone()},
+                        {"starts_on", start.starts_on()},
+                        {"queue", reader.section("max_wait: 5s", queue)},
+                        {"on_isolated", [](const YamlNode& /*skipped*/) {}},
+                        {"overdraft", reader.choice(charges, {{"free", false}, {"charge", true}})},
+                        {"notify_at", notify_at_field(reader, spec)},
+                        {"in_flight", reader.count(spec.in_flight, 1, bucket::kInFlightMax)},
+                        {"max_pause", reader.duration(spec.max_pause)},
+                        {"hold", reader.duration(spec.hold)},
+                        {"adapt", adapt(reader, spec.adapt)},
+                        {"ban", ban_field(reader, spec.ban)}};
   for (const bucket::SimpleField& field : bucket::simple_fields()) {
     fields.emplace(field.name, simple_field(reader, field, spec));
   }
@@ -262,6 +262,8 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
   if (spec.has_windows()) {
     read_quota(reader, node, missing.erase("rate") > 0, spec);
   }
+  spec.charges = charges == true;
+  spec.frees = charges == false && spec.has_tokens();
   spec.mode = mode ? *mode : bucket::default_mode(spec);
   if (known) {
     check_complete(reader, node, spec, std::move(missing));

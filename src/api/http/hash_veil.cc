@@ -12,7 +12,8 @@ namespace {
 
 constexpr int kVeilRounds = 4;
 constexpr std::size_t kVeilDigits = 16;  // of half a hash
-// In the sequence of a quota's reservation: the highest bit of its shard, which no cluster needs.
+// In the sequence of a reservation that its owner keeps: the highest bit of its shard, which no
+// cluster needs.
 constexpr std::uint64_t kVeiledId = 0x8000;
 
 std::string veil_digits(std::uint64_t number) {
@@ -91,10 +92,20 @@ void HashVeil::lift(node::AdminRequest& request) const {
 void HashVeil::cover(node::ReservationId& id) const {
   permute(id.node, id.boot, Direction::kCover);
   permute(id.boot, id.secret, Direction::kCover);
+  if (node::CarriedBucket bucket = *id.bucket; id.bucket) {
+    permute(bucket.key.high, bucket.key.low, Direction::kCover);
+    permute(bucket.check, id.secret, Direction::kCover);
+    id.bucket.set(bucket);
+  }
   id.sequence |= kVeiledId;
 }
 
 void HashVeil::lift(node::ReservationId& id) const {
+  if (node::CarriedBucket bucket = *id.bucket; id.bucket) {
+    permute(bucket.check, id.secret, Direction::kLift);
+    permute(bucket.key.high, bucket.key.low, Direction::kLift);
+    id.bucket.set(bucket);
+  }
   permute(id.boot, id.secret, Direction::kLift);
   permute(id.node, id.boot, Direction::kLift);
   id.sequence &= ~kVeiledId;

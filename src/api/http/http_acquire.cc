@@ -292,7 +292,7 @@ base::Result<node::SettleRequest> read_settle(std::string_view body) {
   std::string reservation;
   std::string outcome = "ok";
   JsonFields fields(*object, "settle");
-  fields.name("reservation", reservation, kNameMax);
+  fields.name("reservation", reservation, node::ReservationId::kTextMax);
   fields.tokens("cost", settle.actual);
   fields.text("outcome", outcome, kNameMax);
   const bool has_id = node::parse(reservation, settle.id);
@@ -321,7 +321,8 @@ base::Result<node::SettleRequest> read_renew(std::string_view body) {
   node::SettleRequest renew{.renews = true};
   std::string reservation;
   JsonFields fields(*object, "renew");
-  fields.name("reservation", reservation, kNameMax);
+  fields.name("reservation", reservation, node::ReservationId::kTextMax);
+  fields.tokens("cost", renew.actual);
   if (!node::parse(reservation, renew.id)) {
     fields.fail("reservation: expected the text that the acquire returned");
   }
@@ -335,7 +336,7 @@ HttpResponse renew_response(const node::SettleReply& reply) {
       break;
     case node::SettleVerdict::kConflict:
     case node::SettleVerdict::kUnknown:
-      return error_response(404, "unknown_reservation", kSlotGone);
+      return error_response(404, "unknown_reservation", kRenewalTooLate);
     case node::SettleVerdict::kNoWay:
     case node::SettleVerdict::kUnavailable:
       return error_response(503, "no_leader", kRenewalUnconfirmed);
@@ -343,7 +344,7 @@ HttpResponse renew_response(const node::SettleReply& reply) {
     case node::SettleVerdict::kNoQuota:
       return bad_request(std::string("renew: ") + kNotRenewable);
   }
-  return {.body = R"({"hold_ms":)" + std::to_string(reply.hold / base::milliseconds(1)) + "}"};
+  return {.body = R"({"hold_ms":)" + std::to_string(renewed_ms(reply)) + "}"};
 }
 
 HttpResponse settle_response(const node::SettleReply& reply) {

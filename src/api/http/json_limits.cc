@@ -426,8 +426,8 @@ ordered_json limit_json(const LimitSpec& spec) {
     limit["max_pause"] = duration_text(spec.max_pause);
   }
   add_simple_fields(limit, spec, SimpleField::Place::kAfterQueue);
-  if (spec.charges) {
-    limit["overdraft"] = "charge";
+  if (spec.charges || spec.frees) {
+    limit["overdraft"] = spec.charges ? "charge" : "free";
   }
   add_simple_fields(limit, spec, SimpleField::Place::kLast);
   add_terms(spec, limit);

@@ -141,7 +141,7 @@ ordered_json limit_view_json(const node::LimitView& limit) {
   out["spread"] = bucket::has_shares(bucket::kind_of(limit.spec));
   out["kind"] = kind_name(limit.spec);
   out["shadow"] = limit.spec.shadow;
-  out["overdraft"] = limit.spec.charges ? "charge" : "free";
+  out["overdraft"] = limit.spec.takes_excess() ? "charge" : "free";
   out["rate"] = rate_text(limit.spec);
   out["window"] =
       limit.spec.has_windows() ? ordered_json(window_text(limit.spec.window)) : ordered_json();

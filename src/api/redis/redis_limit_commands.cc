@@ -192,7 +192,7 @@ const char* settle_error(node::SettleVerdict verdict) {
     case node::SettleVerdict::kSettled:
       return nullptr;
     case node::SettleVerdict::kConflict:
-      return "CONFLICT this reservation was settled before, or is older than ten minutes";
+      return "CONFLICT this reservation was settled before, or was not renewed in time";
     case node::SettleVerdict::kNoWay:
       return "TRYAGAIN the shard's leader or the node that issued the reservation did not answer: "
              "settle it again";
@@ -214,7 +214,7 @@ std::string renew_error(node::SettleVerdict verdict) {
       return std::string("ERR ") + kNotRenewable;
     case node::SettleVerdict::kConflict:
     case node::SettleVerdict::kUnknown:
-      return std::string("GONE ") + kSlotGone;
+      return std::string("GONE ") + kRenewalTooLate;
   }
   return {};
 }
@@ -562,11 +562,15 @@ void RedisReplies::reply_used(const node::SettleReply& reported) {
 
 void RedisSession::renew_slot() {
   node::SettleRequest request{.renews = true};
-  if (args_.size() != 2 || !node::parse(args_[1], request.id)) {
-    add_error("ERR expected BRIGADE.RENEW slot, with the whole id that the acquire returned");
+  if (args_.size() < 2 || args_.size() > 3 || !node::parse(args_[1], request.id) ||
+      (args_.size() == 3 && !to_tokens(args_[2], request.actual.emplace()))) {
+    add_error(
+        "ERR expected BRIGADE.RENEW reservation [cost], with the whole id that the acquire "
+        "returned");
     return;
   }
   request.id.user = caller_.number();
+  unveil_reservation(request.id, service_);
   const std::uint64_t token = next_token_++;
   if (const auto renewed = service_.settle(request, *this, token)) {
     reply_renew(*renewed);
@@ -577,7 +581,7 @@ void RedisSession::renew_slot() {
 
 void RedisReplies::reply_renew(const node::SettleReply& renewed) {
   const std::string error = renew_error(renewed.verdict);
-  error.empty() ? add_number(renewed.hold / base::milliseconds(1)) : add_error(error);
+  error.empty() ? add_number(renewed_ms(renewed)) : add_error(error);
 }
 
 void RedisReplies::reply_throttle(const node::Decision& decision, const Refill& refill) {
@@ -661,7 +665,9 @@ void RedisSession::add_decision(const node::Decision& decision, const Awaited& c
   }
   add_elements(decision, command, index, reason, reservation);
   if (command.with_terms) {
-    add_terms(decision, service_.declared_limit(command.limits[index]));
+    const bucket::LimitSpec* const spec = service_.declared_limit(command.limits[index]);
+    add_terms(decision, spec);
+    add_traits(spec);
   }
 }
 
@@ -671,7 +677,7 @@ void RedisReplies::add_elements(const node::Decision& decision, const Awaited& c
   const bool named = (command.named >> index & 1U) != 0 || command.with_terms;
   const bool with_reason = command.with_reason || named;
   // Clients may depend on the number of elements, so only those that ask get the reason.
-  add(command.with_terms      ? "*10\r\n"
+  add(command.with_terms      ? "*11\r\n"
       : named                 ? "*9\r\n"
       : with_reason           ? "*8\r\n"
       : decision.wants_report ? "*7\r\n"
@@ -707,25 +713,47 @@ void RedisReplies::add_elements(const node::Decision& decision, const Awaited& c
 }
 
 void RedisReplies::add_terms(const node::Decision& decision, const bucket::LimitSpec* spec) {
-  if (spec == nullptr || spec->rate == base::Rate{}) {
+  if (spec == nullptr || !spec->has_tokens()) {
     return add_null();
   }
   const Terms most{.burst = Tokens::micro(Tokens::kMaxMicro),
                    .rate = base::Rate::nano_per_second(base::Rate::kMaxNano)};
-  const Terms of_limit = spec->shadow ? most : Terms{.burst = spec->burst, .rate = spec->rate};
+  Terms of_limit = spec->shadow ? most : Terms{.burst = spec->burst, .rate = spec->rate};
   // An adaptive rate follows a load that no client can see in an outage.
   const bool has_own = spec->per_key && !spec->shadow && !spec->adapts_rate();
-  const Terms of_key = decision.exempt ? most
-                       : has_own       ? Terms{.burst = decision.burst, .rate = decision.rate}
-                                       : of_limit;
+  Terms of_key = decision.exempt ? most
+                 : has_own       ? Terms{.burst = decision.burst, .rate = decision.rate}
+                                 : of_limit;
   if (of_key.rate == base::Rate{} || of_key.burst == Tokens{}) {
     return add_null();  // the key is blocked, or its bucket was not asked
   }
+  of_key.burst = std::min(most.burst, of_key.burst + decision.extra);
+  of_limit = of_limit.rate == base::Rate{} ? of_key : of_limit;  // clients divide by these
   add("*4\r\n");
   for (const Terms& terms : {of_key, of_limit}) {
     add_bulk(decimal(terms.burst.as_double()));
     add_bulk(decimal(terms.rate.as_double()));
   }
+}
+
+void RedisReplies::add_traits(const bucket::LimitSpec* spec) {
+  if (spec == nullptr) {
+    return add_null();
+  }
+  add("*6\r\n");
+  add_bulk(!spec->has_tokens()   ? "none"
+           : spec->has_windows() ? "quota"
+           : spec->sliding       ? "sliding"
+                                 : "rate");
+  add_bulk(spec->mode == bucket::Mode::kStrict ? "strict" : spec->regional ? "regional" : "shared");
+  const base::Duration window = spec->rate == base::Rate{} ? base::Duration::zero()
+                                : spec->burst == spec->declared.amount
+                                    ? spec->declared.period
+                                    : spec->rate.time_for(spec->burst);
+  add_number(window / base::milliseconds(1));
+  add_number(spec->has_slots() ? spec->hold / base::milliseconds(1) : 0);
+  add_number(spec->takes_excess() ? 1 : 0);
+  add_number(spec->blocked() ? 1 : 0);
 }
 
 }  // namespace brigade::api

@@ -85,6 +85,7 @@ class RedisReplies {
   void add_left_out(const Awaited& command);
   void add_gate_terms(const bucket::LimitSpec& spec);
   void add_terms(const node::Decision& decision, const bucket::LimitSpec* spec);
+  void add_traits(const bucket::LimitSpec* spec);
   void reply_throttle(const node::Decision& decision, const Refill& refill);
   void reply_queue(const node::Decision& peeked, const bucket::LimitSpec* spec);
   void reply_reset(node::Verdict verdict);

@@ -3,11 +3,13 @@
 
 #include "bucket/key_policy.h"
 #include "bucket/limit_kind.h"
+#include "bucket/sliding_log.h"
 #include "node/admin/commands.h"
 #include "node/admin/override_checks.h"
 #include "node/admin/propose_step.h"
 #include "node/admin/survey_step.h"
 #include "node/admin/transfer_receiver.h"
+#include "node/cluster/version_check.h"
 #include "node/types/key_layers.h"
 
 namespace brigade::node {
@@ -22,6 +24,12 @@ std::optional<Refusal> propose_key_override(const AdminContext& context, const O
   if (spec != nullptr && spec->per_key && wanted.rule.terms) {
     if (const auto status = bucket::check_terms(*wanted.rule.terms, *spec); !status) {
       return Refusal::bad_request(wanted.limit + ": " + status.error().message);
+    }
+    if (auto early = bucket::is_large_window(*spec, *wanted.rule.terms)
+                         ? refusal_below(kRealCostVersion, context.node,
+                                         wanted.limit + ": this sliding window")
+                         : std::nullopt) {
+      return early;
     }
   }
   if (const auto status = check_layer(wanted.rule); !status) {

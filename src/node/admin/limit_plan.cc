@@ -7,6 +7,7 @@
 
 #include "bucket/limit_defaults.h"
 #include "bucket/limit_kind.h"
+#include "bucket/sliding_log.h"
 #include "node/admin/survey_step.h"
 #include "node/cluster/version_check.h"
 #include "node/shard/replica.h"
@@ -173,6 +174,13 @@ bool LimitPlan::may_change(const bucket::LimitSpec& before, const bucket::LimitS
 void LimitPlan::compare(bucket::LimitSpec limit) {
   if (const auto status = bucket::validate(limit); !status) {
     refusal_ = Refusal::conflict(limit.name + ": " + status.error().message);
+    return;
+  }
+  if (auto early =
+          bucket::is_large_window(limit)
+              ? refusal_below(kRealCostVersion, node_, limit.name + ": this sliding window")
+              : std::nullopt) {
+    refusal_ = std::move(early);
     return;
   }
   bucket::resolve_defaults(limit, !refusal_below(kSafeDefaultsVersion, node_, {}));

@@ -244,6 +244,7 @@ PendingDecision DecisionClient::pending_for(const Question& question, Instant no
                           .retry_at = now.slow,
                           .look_again = now.slow,
                           .wait_until = now.slow,
+                          .user = request.user,
                           .key = std::string(request.key),
                           .terms = DecisionTerms::of(spec, request, never)};
   pending.request.shard = keys.home(key, node_.config.shards);
@@ -458,7 +459,7 @@ Decision DecisionClient::decision_from(PendingDecision& pending, NodeId from,
   fill_decision(decision, pending.terms, reply, wall_clock_, node_.config.rules.drift, now);
   repeats = pending.note_call(reply, decision);
   if (pending.terms.source == Source::kHome && !pending.request.slot.wanted &&
-      !pending.request.queue &&
+      !pending.request.queue && !reply.is_held_up &&
       (reply.verdict == Verdict::kRefused
            ? !(pending.regional && pending.request.peek)
            : reply.verdict == Verdict::kAdmitted && !pending.regional)) {
@@ -596,8 +597,8 @@ void DecisionClient::finish(PendingDecision& pending, Decision decision, bool ou
     return finish_settlement(pending, decision, now);
   }
   if (pending.request.reserve && decision.admitted() && !pending.slot.is_slot()) {
-    decision.reservation =
-        reservations_.give_out(pending.reservation_for(decision), pending.kept_as, now);
+    decision.reservation = reservations_.give_out(pending.reservation_for(decision),
+                                                  pending.kept_as, pending.user, now);
   }
   node_.outbox.answer(Answer{.ticket = pending.client, .decision = std::move(decision)});
 }

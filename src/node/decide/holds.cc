@@ -42,7 +42,8 @@ void Holds::spend(const OpenRequest& open, RequestPart& part, Instant now) {
   if (part.request.reserve) {
     owned->settle.holder = 0;
     reservation = reservations_.give_out(
-        {.bucket = {}, .request = std::move(owned->settle), .reserved = cost}, owned->call, now);
+        {.bucket = {}, .request = std::move(owned->settle), .reserved = cost}, owned->call,
+        part.request.user, now);
   } else if (owned->ours && owned->call != 0 && std::ranges::any_of(open.parts, may_expire)) {
     unclosed_.try_emplace(open.ticket, Unclosed{.admitted = now.slow})
         .first->second.parts.emplace_back(std::move(*owned), cost);

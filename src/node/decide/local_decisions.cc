@@ -28,7 +28,7 @@ bool LocalDecisions::decide_as_owner(const Question& question, Instant now, Deci
       name_local_call(spec, request, seed_of_names(node_.config.key_seed.value, key), node_.rng);
   auto [id, call, repeatable] = of_call.value_or(LocalNames());
   if (reserve && !of_call) {
-    id = {node_.rng.next(), node_.rng.next()};
+    id = nodes_id({new_secret(node_.rng), new_secret(node_.rng)});
   }
   const auto reply = owner->decide({.limit = keys.named(spec.name),
                                     .key = key,
@@ -75,7 +75,7 @@ bool LocalDecisions::decide_as_owner(const Question& question, Instant now, Deci
     } else {
       out.reservation = reservations_.give_out(
           {.bucket = {}, .request = std::move(settlement), .reserved = request.cost}, reply->call,
-          now);
+          request.user, now);
     }
   }
   return true;

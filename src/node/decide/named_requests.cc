@@ -23,7 +23,9 @@ void DecisionClient::name(PendingDecision& pending, const Question& question) {
   } else if (!name_quota_request(pending, question.spec, request, seed, node_.rng) &&
              (ask.reserve || is_strict || node_.config.rules.bug != Bug::kSameRequestId)) {
     // Its leader may know already that the limit is strict, where one id has one effect.
-    ask.id = nodes_id({node_.rng.next(), node_.rng.next()});
+    // A client may see the id of its reservation.
+    ask.id = ask.reserve ? nodes_id({new_secret(node_.rng), new_secret(node_.rng)})
+                         : nodes_id({node_.rng.next(), node_.rng.next()});
   }
   name_call(pending, question.spec, request, seed, node_.rng);
 }
@@ -53,15 +55,8 @@ void DecisionClient::charge(const ReservationClient::Overdraft& used, Instant no
   pending.request.shard = used.request.shard;
   pending.request.ledger = used.request.ledger;
   pending.request.key_text = used.request.key_text;
-  pending.request.call = used.lost ? used.request.call : CallName();
-  if (used.lost) {
-    pending.request.id = used.request.id;
-    pending.request.report.set(UseReport{.used = used.reply.overdraft, .age = *used.lost});
-    pending.aged_at = now.slow;
-    pending.terms.shadow = false;
-  }
   // A client that has repeated its id can settle twice, and the excess is still charged once.
-  if (const KeyHash& id = used.request.id; is_clients(id) && !used.lost) {
+  if (const KeyHash& id = used.request.id; is_clients(id)) {
     pending.request.id = {.high = ~id.high, .low = id.low};
   }
   pending.client = node_.outbox.new_ticket();
@@ -114,9 +109,9 @@ void DecisionClient::finish_settlement(const PendingDecision& pending, const Dec
                                        Instant now) {
   const auto used = pending.settles.value_or(ReservationClient::Overdraft());
   SettleReply reply = used.reply;
-  if (pending.request.report && !used.lost) {
+  if (pending.request.report) {
     reply.verdict = verdict_of_report(pending, decision);
-  } else if (!used.lost) {
+  } else {
     reply.overdraft = decision.overdraft.value_or(reply.overdraft);
   }
   reservations_.charged(used, reply, now);

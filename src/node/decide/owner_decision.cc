@@ -100,6 +100,7 @@ void fill_decision(Decision& out, const DecisionTerms& terms, const DecisionRepl
   const bool own = reply.own.size > Tokens{};  // of the key
   out.burst = own ? reply.own.size : terms.burst;
   out.rate = own ? reply.own.rate : terms.rate;
+  out.extra = reply.extra;
   if (reply.slots.allowed > 0) [[unlikely]] {
     tell_slots(out, reply.slots);
   }
@@ -118,6 +119,7 @@ void fill_decision(Decision& out, const DecisionTerms& terms, const DecisionRepl
   out.reason = reply.reason;
   out.ban_left = reply.banned_for;
   out.has_place = reply.has_place;
+  out.is_held_up = refused && reply.is_held_up;
   const Duration wait = refused ? wait_after(out, terms, reply, drift) : Duration::zero();
   // A quota counts the charge of a blocked key, and says so by a wait of zero.
   const bool counted =

@@ -45,6 +45,7 @@ struct PendingDecision {
   bool named = false;            // its id follows from a name by which its client may report it
   bool is_last = false;          // of several limits, and without a reservation
   std::uint64_t kept_as = 0;     // as DecisionReply::call, once it is admitted
+  std::uint64_t user = 0;        // who may settle it
   std::string key;               // as the client wrote it
   DecisionTerms terms;
   std::size_t part = 0;                                 // its position in `multi`

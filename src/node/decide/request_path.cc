@@ -36,7 +36,20 @@ Stage stage_after(Stage stage, int steps = 1) {
 
 // Whether only the take has anything to do with the request.
 bool is_plain(const ServedLimit& served, const AcquireRequest& request) {
-  return !served.ceiling && !served.costs && request.wait == Duration::zero();
+  return !served.ceiling && !served.costs && request.wait == Duration::zero() &&
+         !(request.reserve && request.cost == Tokens{});
+}
+
+// An estimate of 0 would pass a bucket that earlier settlements have emptied, so it needs the least
+// that can be counted. A slot's cost of 0 means that its request needs no tokens.
+void raise_estimate(LocalLimits& limits, RequestPart& part) {
+  if (!part.request.reserve || part.request.cost != Tokens{}) [[likely]] {
+    return;
+  }
+  const ServedLimit* const served = limits.find(part.request.limit);
+  if (served != nullptr && served->config.spec.charges_excess && !served->config.spec.has_slots()) {
+    part.cost = part.request.cost = Tokens::micro(1);
+  }
 }
 
 }  // namespace
@@ -161,6 +174,9 @@ std::optional<Decision> RequestPath::acquire_all(std::span<const AcquireRequest>
 // False: a stage has kept the request. Its draft, which the next request would reuse, then becomes
 // a lasting record, and the stages that look requests up add it to their indexes.
 bool RequestPath::start(OpenRequest& draft, Decision& out, Instant now) {
+  for (RequestPart& part : draft.parts) {
+    raise_estimate(limits_, part);
+  }
   if (!advance(draft, kFirstStage, out, now) || !conclude(draft, kFirstStage, out, now)) {
     requests_.keep_draft();
     stages_.ceilings.track(draft);

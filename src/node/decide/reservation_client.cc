@@ -5,9 +5,8 @@
 #include <utility>
 
 #include "base/coverage.h"
-#include "bucket/limit_kind.h"
+#include "node/cluster/version_check.h"
 #include "node/types/injected_bugs.h"
-#include "node/types/quota_calls.h"
 
 namespace brigade::node {
 namespace {
@@ -30,7 +29,7 @@ constexpr Duration kLongestPause = base::milliseconds(2560);
 constexpr Duration kCloseDelay = base::milliseconds(20);
 
 void count_dropped_refund(ServedLimit* served, Tokens unused, Tokens refunded) {
-  if (served != nullptr && unused > refunded && !served->config.spec.sliding) {
+  if (served != nullptr && unused > refunded) {
     served->refunds_dropped += (unused - refunded).as_double();
   }
 }
@@ -52,38 +51,44 @@ ReservationId ReservationClient::give_out(IssuedReservation given, Instant now) 
   reserved_.emplace(
       id.sequence,
       Reserved{.given = std::move(given), .id = id, .since = now.slow, .settling = {}});
-  if (reserved_.size() > kReservations) {
+  while (reserved_.size() > kReservations) {
     spend_oldest();
   }
   return id;
 }
 
+bool ReservationClient::is_current() {
+  is_current_ = is_current_ || !refusal_below(kRealCostVersion, node_, {});
+  return is_current_;
+}
+
 ReservationId ReservationClient::give_out(IssuedReservation given, std::uint64_t call,
-                                          Instant now) {
-  if (call == 0 || !given.request) {
+                                          std::uint64_t user, Instant now) {
+  const ServedLimit* const served =
+      given.request ? limits_.find(given.request->ledger.limit) : nullptr;
+  const bucket::LimitSpec* const spec = served != nullptr ? &served->config.spec : nullptr;
+  // Only this node knows the price and the start of a request that it must report.
+  const bool carries = spec != nullptr && is_current() &&
+                       (call != 0 ? spec->mode != bucket::Mode::kStrict
+                                  : !spec->takes_reports() && !spec->has_windows());
+  if (!given.request || (call == 0 && !carries)) {
     if (given.request) {
       given.request->call = {};
     }
     return give_out(std::move(given), now);
   }
-  const SettlementRequest& request = *given.request;
-  const ServedLimit* const served = limits_.find(request.ledger.limit);
-  if (served != nullptr && bucket::kind_of(served->config.spec) != bucket::LimitKind::kStrict &&
-      kept_
-          .try_emplace(request.id, now.slow, Kept{request.ledger, request.key_text, given.reserved})
-          .second) {
-    kept_by_age_.emplace(now.slow, request.id);
+  SettlementRequest& request = *given.request;
+  KeptCall kept{.shard = request.shard,
+                .id = request.id,
+                .name = {.number = call, .user = user},
+                .of_repeat = call != 0 && call != request.call.number};
+  if (carries) {
+    kept.bucket = {.limit = std::move(request.ledger.limit),
+                   .key = request.ledger.key,
+                   .key_text = spec->match.empty() ? "" : std::move(request.key_text),
+                   .estimate = given.reserved};
   }
-  while (!kept_by_age_.empty() &&
-         (kept_.size() > kReservations ||
-          kept_by_age_.begin()->first + Reservations::kWindow < now.slow)) {
-    kept_.erase(kept_by_age_.extract(kept_by_age_.begin()).value().second);
-  }
-  return reservation_id({.shard = request.shard,
-                         .id = request.id,
-                         .name = {.number = call, .user = request.call.user},
-                         .of_repeat = call != request.call.number},
-                        wall_clock_.ms_at(now));
+  return reservation_id(kept, node_.config.key_seed.value, wall_clock_.ms_at(now));
 }
 
 ReservationId ReservationClient::reserve(const LedgerId& bucket, const Decision& decision,
@@ -97,8 +102,13 @@ ReservationId ReservationClient::reserve(const LedgerId& bucket, const Decision&
 }
 
 void ReservationClient::spend_oldest() {
-  const Reserved& oldest = reserved_.begin()->second;
-  settle_here(oldest.id, oldest.given.reserved);
+  const auto unrenewed = reserved_.upper_bound(renewed_up_to_);
+  const Reserved& oldest = (unrenewed != reserved_.end() ? unrenewed : reserved_.begin())->second;
+  if (oldest.is_renewed && unrenewed != reserved_.end()) {
+    renewed_up_to_ = oldest.id.sequence;
+  } else {
+    settle_here(oldest.id, oldest.given.reserved);
+  }
 }
 
 void ReservationClient::settle_here(const ReservationId& id, Tokens actual) {
@@ -111,19 +121,26 @@ void ReservationClient::settle_here(const ReservationId& id, Tokens actual) {
   }
 }
 
-std::optional<SettleReply> ReservationClient::settle(const ReservationId& id, Tokens actual,
-                                                     Ticket ticket, Instant now,
-                                                     bucket::Outcome outcome) {
-  if (actual < Tokens{}) {
+std::optional<SettleReply> ReservationClient::settle(const SettleRequest& request, Ticket ticket,
+                                                     Instant now) {
+  const ReservationId& id = request.id;
+  const NodeId self = node_.config.id;
+  const bool is_own = !id.is_kept() && id.node == self.value();
+  // An older node would take a renewal for a settlement.
+  if (request.actual.value_or(Tokens{}) < Tokens{} ||
+      (request.renews ? !is_own && !is_current() : !request.actual)) {
     return SettleReply{.verdict = SettleVerdict::kBadRequest};
   }
-  if (id.is_kept()) {
-    return settle_kept(id, actual, ticket, now);
-  }
-  const NodeId self = node_.config.id;
-  return id.node == self.value()
-             ? settle_own(id, actual, outcome, {.node = self, .ticket = ticket}, now)
-             : forward(id, actual, outcome, ticket, now);
+  const ForwardedSettleRequest asked{
+      .reservation = id,
+      .actual = request.actual.value_or(Tokens{}),
+      .outcome = request.outcome,
+      .step = {.act = !request.renews  ? CallStep::Act::kSettle
+                      : request.actual ? CallStep::Act::kRenewWithCost
+                                       : CallStep::Act::kRenew}};
+  return id.is_kept() ? settle_kept(asked, ticket, now)
+         : is_own     ? settle_own(asked, {.node = self, .ticket = ticket}, now)
+                      : forward(asked, ticket, now);
 }
 
 void ReservationClient::set_cost(const ReservationId& id, std::string_view limit, Tokens cost) {
@@ -159,9 +176,9 @@ void ReservationClient::unprice(const std::optional<Priced>& priced, SettleReply
   }
 }
 
-std::optional<SettleReply> ReservationClient::settle_own(const ReservationId& id, Tokens actual,
-                                                         bucket::Outcome outcome,
+std::optional<SettleReply> ReservationClient::settle_own(const ForwardedSettleRequest& asked,
                                                          const Requester& client, Instant now) {
+  const ReservationId& id = asked.reservation;
   if (id.node != node_.config.id.value() || id.boot != node_.config.boot.low) {
     return SettleReply{.verdict = SettleVerdict::kUnknown};
   }
@@ -180,7 +197,13 @@ std::optional<SettleReply> ReservationClient::settle_own(const ReservationId& id
     const bool was_ours = id.sequence < next_sequence_;
     return SettleReply{.verdict = was_ours ? SettleVerdict::kConflict : SettleVerdict::kUnknown};
   }
-  actual = price_use(found->second, actual, outcome, now);
+  if (Reserved& one = found->second; asked.step.renews()) {
+    one.is_renewed = true;
+    one.cost_so_far = asked.step.act == CallStep::Act::kRenew ? one.cost_so_far : asked.actual;
+    lapses_.set(id.sequence, now.slow + Reservations::kRenewedFor);
+    return SettleReply{.verdict = SettleVerdict::kSettled};
+  }
+  const Tokens actual = price_use(found->second, asked.actual, asked.outcome, now);
   const IssuedReservation& given = found->second.given;
   if (given.request) {
     if (full(given.request->shard)) {
@@ -205,35 +228,50 @@ std::optional<SettleReply> ReservationClient::settle_own(const ReservationId& id
     // A limit that was deleted and declared again knows nothing of it: it stays spent.
     reply = limit->share().settle(id.sequence, actual).value_or(reply);
     count_dropped_refund(limits_.find(given.bucket.limit), given.reserved - actual, reply.refunded);
+    reply.overdraft -= limit->take_excess(reply.overdraft, now);
   }
   unprice(found->second.priced, reply);
   reserved_.erase(found);
   return reply;
 }
 
-// ---- what the owners of quotas keep ----
+// ---- what owners keep ----
 
-std::optional<SettleReply> ReservationClient::settle_kept(const ReservationId& id, Tokens actual,
+std::optional<SettleReply> ReservationClient::settle_kept(const ForwardedSettleRequest& asked,
                                                           Ticket ticket, Instant now) {
-  const std::optional<KeptCall> call = kept_call(id);
+  const ReservationId& id = asked.reservation;
+  std::optional<KeptCall> call = kept_call(id, node_.config.key_seed.value);
   if (!call || call->shard.value() >= node_.config.shards) {
-    return SettleReply{.verdict = SettleVerdict::kUnknown};
+    // A node that has just started may not have the cluster's seed yet.
+    const bool is_early =
+        id.bucket && limits_.find(id.bucket->limit) == nullptr &&
+        limits_.refusal(nullptr, {.limit = id.bucket->limit}) == Verdict::kNoRights;
+    return SettleReply{.verdict = is_early ? SettleVerdict::kNoWay : SettleVerdict::kUnknown};
   }
   if (full(call->shard)) {
     return SettleReply{.verdict = SettleVerdict::kNoWay};
   }
-  const auto before = unanswered_.extract(call->id);
+  const bool is_old = has_expired(id, wall_clock_.ms_at(now));
+  CallStep step = asked.step;
+  if (id.bucket) {
+    step.estimate = call->bucket.estimate;
+    step.is_old = is_old;
+  }
+  const auto before = unanswered_.extract(step.renews() ? KeyHash() : call->id);
   begin({.request = {.shard = call->shard,
+                     .ledger = {.limit = std::move(call->bucket.limit), .key = call->bucket.key},
                      .id = call->id,
-                     .actual = actual,
+                     .actual = asked.actual,
+                     .key_text = std::move(call->bucket.key_text),
                      .call = call->name,
                      .settler = (before ? before.mapped() / 2 : node_.outbox.new_ticket()) * 2 +
-                                (call->of_repeat ? 1 : 0)},
+                                (call->of_repeat ? 1 : 0),
+                     .step = step},
          .forwarded = {},
          .client = {.node = node_.config.id, .ticket = ticket},
          .counted = false,
          .deadline = now.slow + kClientPatience,
-         .expired = has_expired(id, wall_clock_.ms_at(now))},
+         .expired = is_old},
         now);
   return std::nullopt;
 }
@@ -241,42 +279,35 @@ std::optional<SettleReply> ReservationClient::settle_kept(const ReservationId& i
 // A call that its owner does not know has expired, or was lost in a crash and stays as it was.
 void ReservationClient::finish_kept(const Settlement& settlement, const Settled& settled,
                                     Instant now) {
-  const auto given = kept_.extract(settlement.request.id);
-  if (given) {
-    kept_by_age_.erase({given.mapped().first, given.key()});
-  }
-  if (settled.conflict || (settled.unknown && settlement.expired)) {
+  const SettlementRequest& request = settlement.request;
+  if (settled.conflict || (settled.unknown && (settlement.expired || request.step.renews()))) {
     return answer(settlement.client, {.verdict = SettleVerdict::kConflict}, now);
   }
-  if (settled.unknown && given) {
-    const auto& [since, call] = given.mapped();
-    Overdraft excess{.request = settlement.request,
-                     .client = settlement.client,
-                     .reply = {.verdict = SettleVerdict::kSettled,
-                               .overdraft = settlement.request.actual - call.reserved},
-                     .lost = now.slow - since};
-    excess.request.ledger = call.ledger;
-    excess.request.key_text = call.key_text;
-    if (excess.reply.overdraft > Tokens{} && limits_.find(call.ledger.limit) != nullptr) {
-      return charge_(excess, now);
+  const SettleReply reply{.verdict = SettleVerdict::kSettled,
+                          .refunded = settled.refunded,
+                          .overdraft = settled.overdraft};
+  ServedLimit* const served =
+      limits_.find(settled.limit.empty() ? request.ledger.limit : settled.limit);
+  if (served != nullptr && !request.step.renews()) {
+    served->admitted -= std::min(served->admitted, settled.refunded);
+    if (request.call.number == 0) {
+      count_dropped_refund(served, request.step.estimate.value_or(Tokens{}) - request.actual,
+                           settled.refunded);
+    }
+    // The limit has become a quota since the admission.
+    if (reply.overdraft > Tokens{} &&
+        needs_charge(settled.excess, served->config.spec.takes_excess())) {
+      return charge_({.request = request, .client = settlement.client, .reply = reply}, now);
     }
   }
-  SettleReply reply{.verdict = SettleVerdict::kSettled,
-                    .refunded = settled.refunded,
-                    .overdraft = settled.overdraft};
-  ServedLimit* const served = limits_.find(settled.limit);
-  if (served != nullptr) {
-    served->admitted -= std::min(served->admitted, settled.refunded);
-  }
-  note_uncharged(served, reply);
   answer(settlement.client, reply, now);
 }
 
 // ---- what other nodes gave out ----
 
-std::optional<SettleReply> ReservationClient::forward(const ReservationId& id, Tokens actual,
-                                                      bucket::Outcome outcome, Ticket ticket,
-                                                      Instant now) {
+std::optional<SettleReply> ReservationClient::forward(const ForwardedSettleRequest& asked,
+                                                      Ticket ticket, Instant now) {
+  const ReservationId& id = asked.reservation;
   const auto peer = node_.members.peers().find(NodeId(id.node));
   if (peer == node_.members.peers().end()) {
     return SettleReply{.verdict = SettleVerdict::kUnknown};
@@ -288,12 +319,13 @@ std::optional<SettleReply> ReservationClient::forward(const ReservationId& id, T
   ++to_node;
   ++forwarded_;
   SettlementRequest request;
-  request.actual = actual;
+  request.actual = asked.actual;
+  request.step = asked.step;
   begin({.request = std::move(request),
          .forwarded = id,
          .client = {.node = node_.config.id, .ticket = ticket},
          .deadline = now.slow + (peer->second.live ? kForwardPatience : kDeadPatience),
-         .outcome = outcome},
+         .outcome = asked.outcome},
         now);
   return std::nullopt;
 }
@@ -308,8 +340,7 @@ void ReservationClient::on(NodeId from, const ForwardedSettleRequest& request, I
     return;  // no node asks so
   }
   const Requester client{.node = from, .ticket = request.ticket};
-  if (const auto reply =
-          settle_own(request.reservation, request.actual, request.outcome, client, now)) {
+  if (const auto reply = settle_own(request, client, now)) {
     answer(client, *reply, now);
   }
 }
@@ -369,7 +400,8 @@ void ReservationClient::ask(Settlement& settlement, Instant now) {
     node_.outbox.send(NodeId(id.node), ForwardedSettleRequest{.ticket = settlement.request.ticket,
                                                               .reservation = id,
                                                               .actual = settlement.request.actual,
-                                                              .outcome = settlement.outcome});
+                                                              .outcome = settlement.outcome,
+                                                              .step = settlement.request.step});
     return;
   }
   node_.outbox.send_to_leader(settlement.request.shard, settlement.request);
@@ -452,7 +484,7 @@ void ReservationClient::finish(const Settlement& settlement, const Settled& sett
   const ServedLimit* const served = limits_.find(settlement.request.ledger.limit);
   const bool was_free = settled.excess == Excess::kUnreserved && settlement.reserved == Tokens{};
   if (reply.overdraft > Tokens{} && served != nullptr &&
-      (was_free || needs_charge(settled.excess, served->config.spec.charges))) {
+      (was_free || needs_charge(settled.excess, served->config.spec.takes_excess()))) {
     // Until that is answered it is being settled: its client may ask again meanwhile.
     charge_({.request = settlement.request,
              .client = settlement.client,
@@ -475,8 +507,20 @@ void ReservationClient::run(Instant now) {
     closes_due_ = base::kNever;
     node_.outbox.send_deferred();
   }
-  while (!reserved_.empty() && reserved_.begin()->second.since + Reservations::kWindow < now.slow) {
+  for (auto oldest = reserved_.upper_bound(renewed_up_to_);
+       oldest != reserved_.end() && oldest->second.since + Reservations::kWindow < now.slow;
+       oldest = reserved_.upper_bound(renewed_up_to_)) {
     spend_oldest();
+  }
+  while (const auto sequence = lapses_.pop(now.slow)) {
+    if (const auto found = reserved_.find(*sequence); found != reserved_.end()) {
+      const Reserved one = found->second;
+      const ReservationId& id = one.id;
+      const Tokens cost =
+          one.cost_so_far.value_or(one.priced ? one.priced->paid.cost : one.given.reserved);
+      (void)settle_own({.reservation = id, .actual = cost, .outcome = bucket::Outcome::kIgnore},
+                       {.node = node_.config.id, .ticket = node_.outbox.new_ticket()}, now);
+    }
   }
   while (const auto ticket = due_.pop(now.slow)) {
     const auto found = settlements_.find(*ticket);
@@ -489,7 +533,7 @@ void ReservationClient::run(Instant now) {
     if (const auto reserved = reserved_.find(one.number); reserved != reserved_.end()) {
       reserved->second.settling = {};  // it may be tried again
     }
-    if (one.request.settler != 0) {
+    if (one.request.settler != 0 && !one.request.step.renews()) {
       if (unanswered_.size() >= kForwardedMax) {
         unanswered_.erase(unanswered_.begin());
       }

@@ -12,7 +12,6 @@
 #include <functional>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -49,16 +48,16 @@ class ReservationClient {
     Tokens reserved;
   };
   ReservationId give_out(IssuedReservation given, Instant now);
-  // The same for the reservation of a quota, which its owner keeps if it has named a `call`.
-  ReservationId give_out(IssuedReservation given, std::uint64_t call, Instant now);
+  // The same for one at a shard's leader, which keeps it if it can. `call`: as in DecisionReply.
+  ReservationId give_out(IssuedReservation given, std::uint64_t call, std::uint64_t user,
+                         Instant now);
   void wall_clock(const WallClock& clock) { wall_clock_ = clock; }
   // A random number that tells nothing about the next ones.
   std::uint64_t new_secret() { return node::new_secret(node_.rng); }
   // Of what was taken from a spread limit here.
   ReservationId reserve(const LedgerId& bucket, const Decision& decision, Tokens cost, Instant now);
-  // Settles at once, or lets a shard's leader or another node and answers `ticket` later.
-  std::optional<SettleReply> settle(const ReservationId& id, Tokens actual, Ticket ticket,
-                                    Instant now, bucket::Outcome outcome = bucket::Outcome::kOk);
+  // Settles or renews at once, or lets a shard's leader or another node and answers `ticket` later.
+  std::optional<SettleReply> settle(const SettleRequest& request, Ticket ticket, Instant now);
   // What was reserved is the price of this cost, and its client settles in costs (protocol P2).
   void set_cost(const ReservationId& id, std::string_view limit, Tokens cost);
   struct PricedCalls {
@@ -75,9 +74,6 @@ class ReservationClient {
     Requester client;
     std::uint64_t number = 0;  // of the reservation
     SettleReply reply;
-    // The age of a kept call that its owner has lost. An earlier settlement may have charged the
-    // excess, so it only adds to the bill's error.
-    std::optional<Duration> lost = {};
   };
   using Charge = std::function<void(const Overdraft&, Instant)>;
   void on_overdraft(Charge charge) { charge_ = std::move(charge); }
@@ -118,6 +114,8 @@ class ReservationClient {
     TimePoint since;     // slow line
     Requester settling;  // for whom it is being settled; ticket 0: it is not
     std::optional<Priced> priced = {};
+    bool is_renewed = false;
+    std::optional<Tokens> cost_so_far = {};
   };
   // What a shard's leader, or another node, must hear of; repeated until it is answered.
   struct Settlement {
@@ -135,18 +133,19 @@ class ReservationClient {
     bool expired = false;                            // a kept one is too old to be known
   };
 
-  // It is as old as one may be, or there are too many.
+  // It is as old as one may be, or there are too many. A renewed one is passed over.
   void spend_oldest();
   // Counts the outcome of a priced reservation, and returns the tokens that stay spent.
   Tokens price_use(Reserved& reserved, Tokens actual, bucket::Outcome outcome, Instant now);
   // Converts a refund to the client's costs.
   void unprice(const std::optional<Priced>& priced, SettleReply& reply);
-  std::optional<SettleReply> settle_own(const ReservationId& id, Tokens actual,
-                                        bucket::Outcome outcome, const Requester& client,
-                                        Instant now);
-  std::optional<SettleReply> forward(const ReservationId& id, Tokens actual,
-                                     bucket::Outcome outcome, Ticket ticket, Instant now);
-  std::optional<SettleReply> settle_kept(const ReservationId& id, Tokens actual, Ticket ticket,
+  // Whether every member knows kRealCostVersion.
+  [[nodiscard]] bool is_current();
+  std::optional<SettleReply> settle_own(const ForwardedSettleRequest& asked,
+                                        const Requester& client, Instant now);
+  std::optional<SettleReply> forward(const ForwardedSettleRequest& asked, Ticket ticket,
+                                     Instant now);
+  std::optional<SettleReply> settle_kept(const ForwardedSettleRequest& asked, Ticket ticket,
                                          Instant now);
   void finish_kept(const Settlement& settlement, const Settled& settled, Instant now);
   Ticket begin(Settlement settlement, Instant now);
@@ -167,14 +166,9 @@ class ReservationClient {
   base::Schedule<Ticket> due_;
   TimePoint closes_due_ = base::kNever;  // when deferred closes leave at the latest
   RecentAnswers<ForwardedSettleReply> told_to_others_;
-  // The kept calls that were given out here and that a crash of their owner would lose.
-  struct Kept {
-    LedgerId ledger;
-    std::string key_text;
-    Tokens reserved;
-  };
-  std::map<KeyHash, std::pair<TimePoint, Kept>> kept_;
-  std::set<std::pair<TimePoint, KeyHash>> kept_by_age_;
+  std::uint64_t renewed_up_to_ = 0;       // all of `reserved_` up to this sequence are renewed
+  base::Schedule<std::uint64_t> lapses_;  // of the renewed ones
+  bool is_current_ = false;
   // The `settler` of each kept call whose client was told to settle again.
   std::map<KeyHash, std::uint64_t> unanswered_;
   WallClock wall_clock_;

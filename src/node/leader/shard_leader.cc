@@ -15,13 +15,6 @@ namespace {
 
 constexpr base::Duration kCountedAgain = base::milliseconds(1);
 
-// A limit that nobody declared is one of CL.THROTTLE or an unknown one: the owners answer both.
-// They also answer exempt keys, which need no log entry.
-bucket::LimitKind kind_of(const ConfigRecord* config) {
-  return config != nullptr && !config->spec.exempt ? bucket::kind_of(config->spec)
-                                                   : bucket::LimitKind::kInMemory;
-}
-
 bool changes_pin(const Command& command) {
   const auto* set = std::get_if<SetOverride>(&command);
   const auto* clear = std::get_if<ClearOverride>(&command);
@@ -174,87 +167,6 @@ void ShardLeader::on(NodeId from, const BackupRequest& request, Instant now) {
   }
 }
 
-// ---- settlements ----
-
-void ShardLeader::on(NodeId from, const SlotSettleRequest& request, Instant now) {
-  owned_.want(now);
-  if (!rotating() && owned_.in_authority(now) && slots_.settle(from, request, now)) {
-    return;
-  }
-  send(from, rotation_.not_here<SlotSettleReply>(request.ticket, true));
-}
-
-void ShardLeader::on(NodeId from, const SlotRenewRequest& request, Instant now) {
-  owned_.want(now);
-  if (rotating() || !owned_.in_authority(now) || !slots_.renew(from, request, now)) {
-    send(from, rotation_.not_here<SlotSettleReply>(request.ticket, true));
-  }
-}
-
-void ShardLeader::on(NodeId from, const LastMarksRequest& request, Instant now) {
-  owned_.want(now);
-  const bool is_logged = !rotating() && owned_.in_authority(now) &&
-                         slots_.owner().trim_marks({.node = from, .boot = request.boot});
-  send(from, is_logged ? SlotSettleReply{.ticket = request.ticket}
-                       : rotation_.not_here<SlotSettleReply>(request.ticket, true));
-}
-
-void ShardLeader::on(NodeId from, const SettlementRequest& request, Instant now) {
-  if (request.settler == 0) {
-    return settle(from, request, now);
-  }
-  const Reservation* open = context_.store.reservations().find(request.id);
-  open = open != nullptr ? open : owned_.reservations().find(request.id);
-  if (const auto call =
-          open == nullptr ? context_.store.request_ids().find(request.id) : std::nullopt) {
-    return send(from, SettlementReply{.ticket = request.ticket,
-                                      .settled = QuotaLog::settled_before(
-                                          *call, request.call, request.actual, request.settler)});
-  }
-  SettlementRequest addressed = request;
-  addressed.ledger = open != nullptr ? open->bucket : LedgerId();
-  settle(from, addressed, now);
-}
-
-void ShardLeader::settle(NodeId from, const SettlementRequest& request, Instant now) {
-  switch (kind_of(request.melted ? nullptr : context_.store.limit(request.ledger.limit))) {
-    case bucket::LimitKind::kStrict:
-      if (!rotating() && !strict_.full()) {
-        strict_.settle(from, request, context_.store);
-        return;
-      }
-      break;
-    case bucket::LimitKind::kInMemory:
-    case bucket::LimitKind::kPrepaid:
-    case bucket::LimitKind::kOnlySlots:
-    case bucket::LimitKind::kOnlyCeilings:
-    case bucket::LimitKind::kSpread:
-      // A client may repeat its own id, so that reservation is settled and kept.
-      if (request.ticket == SettlementRequest::kClose && !is_clients(request.id)) {
-        owned_.close(request.id);
-        return;
-      }
-      owned_.want(now);
-      if (!rotating() && owned_.in_authority(now) &&
-          !owned_.holds_refunds(request.ledger.limit, request.ledger.key, now)) {
-        queues_.wake(request.ledger.key);
-        if (request.melted) {
-          send(from, advances_.settle(request, now));
-          return path_.resume(Wait::kRecall, now, &request.ledger.key);
-        }
-        send(from, owned_.settle(request, now));
-        if (request.settler == 0 && !request.forgets) {
-          slots_.call_off(request, now);
-        }
-        return;
-      }
-      break;
-  }
-  send(from,
-       SettlementReply{
-           .ticket = request.ticket, .unknown = true, .leader = node_of(context_.core.self())});
-}
-
 // ---- the log ----
 
 void ShardLeader::propose(Command command, Proposal proposal, Instant now) {
@@ -329,6 +241,7 @@ void ShardLeader::applied(raft::Index index, const Command& command, Outcome out
   }
   if (ours.kind == Proposal::Kind::kAhead) {
     owned_.applied(std::get<SpendAhead>(command), outcome, now);
+    settle_unpaid(now);
     path_.resume(Wait::kLog, now);
   }
   if (ours.kind == Proposal::Kind::kMarks) {
@@ -456,6 +369,7 @@ void ShardLeader::run(Instant now) {
     if (queues_.run(now)) {
       path_.resume(Wait::kQueue, now);
     }
+    settle_lapsed(now);
     flush_strict(now);
     flush_bans(now);
     begin_read(now);
@@ -536,8 +450,7 @@ void ShardLeader::thin_strict(Instant now) {
 void ShardLeader::flush_strict(Instant now) {
   // Behind a change that ends `strict`, a refund would reach the log and not the bucket's owner.
   const auto is_late = [&](const LedgerId& id) {
-    return owned_.changing(id.limit) ||
-           kind_of(context_.store.limit(id.limit)) != bucket::LimitKind::kStrict;
+    return owned_.changing(id.limit) || !is_strict(id.limit);
   };
   if (!strict_.empty()) {
     answer_not_here({.settles = strict_.take_settles(is_late)}, true);
@@ -698,7 +611,7 @@ std::vector<PoolReport> ShardLeader::pools(Instant now) const {
       pools.push_back({.ledger = {.limit = name, .key = {}},
                        .rate = spec.rate,
                        .size = spec.burst,
-                       .level = spec.charges ? level : std::max(Tokens{}, level),
+                       .level = spec.may_owe() ? level : std::max(Tokens{}, level),
                        .effective_rate = spec.rate,
                        .effective_burst = spec.burst});
     }

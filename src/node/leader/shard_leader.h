@@ -145,8 +145,15 @@ class ShardLeader {
   // Returns whether this is a late or repeated copy, which it has answered if need be.
   bool sends_back(NodeId from, const ProposeRequest& submit);
   [[nodiscard]] RoomWaits room_waits(Instant now) const { return owned_.ahead().room_waits(now); }
+  [[nodiscard]] bool is_strict(std::string_view table) const;
+  // Finds the bucket of a client's settlement. Returns its answer if the log has that already.
+  [[nodiscard]] std::optional<Settled> address(SettlementRequest& request, Instant now) const;
   // The request names its ledger, unless no such call is known.
   void settle(NodeId from, const SettlementRequest& request, Instant now);
+  void settle_as_owner(NodeId from, const SettlementRequest& request, Instant now);
+  void settle_unpaid(Instant now);
+  void step_unasked(const Reservation& one, CallStep step, Tokens actual, Instant now);
+  void settle_lapsed(Instant now);
 
   void propose(Command command, Proposal proposal, Instant now);
   void answer(const Proposal& proposal, const Outcome& outcome, Instant now);
@@ -194,6 +201,9 @@ class ShardLeader {
   OwnerPath path_;
   base::TimePoint next_counted_{};  // when the waiting requests of quotas are decided again
   base::TimePoint senders_swept_at_{};
+  base::TimePoint next_lapses_{};
+  // The settlements whose excess waits for a chunk, by id and `settler`.
+  std::map<std::pair<KeyHash, std::uint64_t>, std::pair<NodeId, SettlementRequest>> unpaid_;
 };
 
 }  // namespace brigade::node

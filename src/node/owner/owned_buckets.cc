@@ -6,7 +6,6 @@
 #include "base/coverage.h"
 #include "base/flatten.h"
 #include "base/int128.h"
-#include "bucket/advance.h"
 #include "bucket/lease_policy.h"
 #include "bucket/limit_kind.h"
 #include "node/types/key_space.h"
@@ -99,7 +98,7 @@ void OwnedBuckets::hand_over(Handover& handover, Instant now) {
     }
   }
   reservations_.expire(clock_of(now));
-  handover.reservations = reservations_.newest_open(kHandoverReservations);
+  handover.reservations = reservations_.newest_open(kReservations);
   for (Reservation& one : handover.reservations) {
     one.since = clock_of(now) - one.since;
   }
@@ -161,6 +160,8 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
   }
   if (!decided) {
     reply.reset();
+  } else if (reply->verdict == Verdict::kRefused && !reservations_.empty()) {
+    reply->is_held_up = is_held_up(take, *reply);
   }
   return reply;
 }
@@ -236,7 +237,7 @@ bool OwnedBuckets::decide_here(const KeyRequest& take, Found found, Instant now,
   }
   if (const Reservation* made = take.reserve ? reservations_.find(take.id) : nullptr) {
     reply.remaining = made->remaining;
-    reply.is_late = made->reserved <= Tokens{};  // called off, so it is not charged any more
+    reply.is_late = made->is_called_off();  // called off, so it is not charged any more
     return answer(reply.is_late ? Verdict::kRefused : Verdict::kAdmitted);
   }
   std::optional<KeyRequest> look;
@@ -341,62 +342,6 @@ std::optional<DecisionReply> OwnedBuckets::decide(const OwnerRequest& request, I
       charged_.add(charge_of(*reply, asked.attempt), now.slow);
     }
   }
-  return reply;
-}
-
-// ---- reservations ----
-
-void OwnedBuckets::cut_ahead(std::string_view limit, const KeyHash& key, Instant now) {
-  if (!reservations_.empty() && !store_.has_counters(limit)) {
-    reservations_.cut(limit, key, ahead_.room(limit, key, now));
-  }
-}
-
-SettlementReply OwnedBuckets::settle(const SettlementRequest& request, Instant now) {
-  SettlementReply reply{.ticket = request.ticket};
-  if (quotas_.withdraws(request, now)) {
-    return reply;
-  }
-  const Reservation* one = reservations_.find(request.id);
-  if (request.settler != 0 && (one == nullptr || one->call != request.call)) {
-    reply.settled.unknown = true;
-    return reply;
-  }
-  if (one == nullptr) {
-    forget_surplus(reservations_);
-    one = quotas_.regain_reservation(request, now);
-  }
-  if (one == nullptr) {
-    reservations_.call_off(request.id, request.ledger, request.actual, clock_of(now));
-    reply.settled = store_.counters().unreserved(request.ledger.limit);
-    return reply;
-  }
-  if (const auto settled = quotas_.settle(*one, request, now)) {
-    reply.settled = *settled;
-    if (request.forgets && !is_clients(request.id)) {
-      close(request.id);
-    }
-    return reply;
-  }
-  const LedgerId bucket = one->bucket;
-  InMemoryBuckets::Table* const table = in_memory_.find(base::HashedName(bucket.limit));
-  if (table == nullptr) {
-    cut_ahead(bucket.limit, bucket.key, now);
-  } else {
-    in_memory_.cut(*table, bucket.limit, bucket.key, now);
-  }
-  const Tokens actual = std::max(Tokens{}, request.actual);
-  const Tokens most =
-      request.melted && bug_ != Bug::kMeltedRefunded
-          ? bucket::advance_refund(one->reserved - actual, *request.melted, one->refundable, actual)
-          : one->reserved;
-  const auto [settled, back] = reservations_.settle(request.id, actual, most);
-  if (table == nullptr) {
-    ahead_.refund(bucket, back, now);
-  } else if (back > Tokens{}) {
-    table->keys.put(bucket.key, back, now.slow);
-  }
-  reply.settled = settled;
   return reply;
 }
 

@@ -5,8 +5,8 @@
 // QuotaOwner, and keeps what they share: the authority, reservations, answers to repeated
 // requests, and which limits are being changed.
 //
-// Threads: single-threaded (owner: ShardLeader). Limits: kReservations; kHandoverKeys and
-// kHandoverReservations in a handover.
+// Threads: single-threaded (owner: ShardLeader). Limits: kReservations; kHandoverKeys in a
+// handover.
 #pragma once
 
 #include <cstdint>
@@ -42,7 +42,6 @@ class OwnedBuckets {
   // Reservations, settled ones included; the oldest becomes spent.
   static constexpr std::size_t kReservations = 32'768;
   // Of them in one handover, the newest that may still refund something; the others become spent.
-  static constexpr std::size_t kHandoverReservations = 4096;
 
   OwnedBuckets(const TokenStore& store, const OwnerTerm& term, Instant now);
   OwnedBuckets(const OwnedBuckets&) = delete;
@@ -79,6 +78,9 @@ class OwnedBuckets {
   // Ends a reservation, once; one that is not known here is spent, or was not made yet and never
   // will be. Requires: in_authority(now).
   SettlementReply settle(const SettlementRequest& request, Instant now);
+  // The same for a request with a `settler`, which may also renew, and takes an excess. Nullopt:
+  // that waits for the log, so call it again when the next chunks are applied.
+  std::optional<Settled> settle_kept(const SettlementRequest& request, Instant now);
   // Forgets a reservation that was used in full. It refunds nothing, so it needs no authority.
   void close(const KeyHash& id) { reservations_.forget(id); }
 
@@ -193,6 +195,14 @@ class OwnedBuckets {
   Names plan_limits(const Configure& entry);
   // Before a slow key is touched: keeps level + refundable <= size.
   void cut_ahead(std::string_view limit, const KeyHash& key, Instant now);
+  // Whether a refused request would fit without its key's open reservations.
+  [[nodiscard]] bool is_held_up(const KeyRequest& take, const DecisionReply& refusal) const;
+  // Settles the reservation of a bucket, and puts back what is unused.
+  Settled refund(const Reservation& one, const SettlementRequest& request, Instant now);
+  // These two return nullopt as settle_kept() does. The second returns what nothing has taken.
+  std::optional<Settled> end_kept(const Reservation& one, const SettlementRequest& request,
+                                  Instant now);
+  std::optional<Tokens> take_excess(const SettlementRequest& request, Tokens excess, Instant now);
   // The number of the call that the owner or the log keeps under this id; 0: none.
   [[nodiscard]] std::uint64_t call_of(const KeyHash& id) const;
   void follow_limits(bool known, Instant now);

@@ -205,7 +205,7 @@ bool PrepaidBuckets::decide(const KeyRequest& take, const bucket::LimitSpec& spe
     reply.verdict = Verdict::kAdmitted;
   }
   const Tokens left = take.peek || take.is_trial() ? total : after;
-  reply.remaining = spec.charges ? left : std::max(Tokens{}, left);
+  reply.remaining = spec.may_owe() ? left : std::max(Tokens{}, left);
   return true;
 }
 
@@ -299,6 +299,9 @@ std::map<LedgerId, PrepaidBuckets::Need> PrepaidBuckets::needs(const HeldRequest
         add(part_at(one.request, i), one.screening_of(i).advance);
       }
     }
+  }
+  for (const DecisionRequest& charge : std::exchange(excesses_, {})) {
+    add(charge, std::nullopt);
   }
   if (!all.empty() || !wanted_.empty() || now.slow >= soon_at_) {
     wanted_.merge(std::exchange(soon_, {}));

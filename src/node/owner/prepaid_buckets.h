@@ -83,6 +83,12 @@ class PrepaidBuckets {
   // What is to be logged now, if anything, so that the keys of these requests have enough. Its
   // outcome comes to applied() or failed().
   std::optional<SpendAhead> flush(const HeldRequests& waiting, Instant now);
+  // The next entry also fetches a chunk for this charge, which a settlement waits for.
+  void await_excess(DecisionRequest charge) {
+    if (!in_flight_) {  // else the settlement is tried again when that entry is applied
+      excesses_.push_back(std::move(charge));
+    }
+  }
   [[nodiscard]] bool in_flight() const { return in_flight_; }
   [[nodiscard]] Allowances& allowances() { return allowances_; }
   [[nodiscard]] const Allowances& allowances() const { return allowances_; }
@@ -212,7 +218,8 @@ class PrepaidBuckets {
   Limits limits_;
   std::map<LedgerId, BucketTerms> soon_;  // for an entry at soon_at_
   base::TimePoint soon_at_ = base::kNever;
-  std::vector<LedgerId> idle_;              // whose credit goes back
+  std::vector<LedgerId> idle_;  // whose credit goes back
+  std::vector<DecisionRequest> excesses_;
   std::map<LedgerId, BucketTerms> wanted_;  // chunks ahead of their need
   std::vector<LedgerId> asked_;             // by the entry on its way
   std::map<LedgerId, Tokens> returning_;    // with it, into their buckets

@@ -32,6 +32,12 @@ Tokens lack_of_fullest(const bucket::KeyBuckets& keys, const KeyHash& from, base
 
 base::Duration RoomWaits::of(const bucket::LimitSpec& spec, std::string_view table,
                              const KeyHash& key) const {
+  const LedgerId id{.limit = std::string(TableId(table).limit()), .key = key};
+  if (spec.sliding &&
+      !store.strict().windows().has_room(id, static_cast<std::size_t>(spec.max_keys))) {
+    const auto first = store.strict().first_to_leave(id, store.catalog());
+    return first ? std::max(base::Duration::zero(), first->at - stamp) : base::Duration::zero();
+  }
   const LoggedBuckets::Limit* logged = store.buckets().find(table, key);
   if (logged == nullptr) {
     return base::Duration::zero();

@@ -145,6 +145,7 @@ void StrictBatches::settle(NodeId from, const SettlementRequest& request, const 
   settles_.back().command.calls_off = request.calls_off;
   settles_.back().command.call = request.call;
   settles_.back().command.settler = request.settler;
+  settles_.back().command.step = request.step;
 }
 
 std::vector<Requester> StrictBatches::take_settles(
@@ -152,7 +153,8 @@ std::vector<Requester> StrictBatches::take_settles(
   std::vector<Requester> taken;
   if (!under_way_) {
     std::erase_if(settles_, [&](const auto& one) {
-      const bool declined = is_declined(one.command.ledger);
+      const bool declined =
+          one.command.step.act != CallStep::Act::kNote && is_declined(one.command.ledger);
       if (declined) {
         taken.push_back(one.from);
         settling_.erase(one.from.ticket);
@@ -247,6 +249,8 @@ DecisionReply StrictBatches::reply_to(Ticket ticket, const StrictAnswer& answer)
                       .window_left = answer.window_left,
                       .empty_in = answer.empty_in,
                       .call = answer.call,
+                      .is_held_up = answer.is_held_up,
+                      .extra = answer.extra,
                       .is_late = answer.is_late};
   if (answer.costlier) {
     reply.verdict = Verdict::kBadRequest;
@@ -267,6 +271,13 @@ void StrictBatches::add_waits(const StrictBatch& batch, const RoomWaits& waits,
     StrictAnswer& one = outcome.answers[i];
     one.window_left = counters.window_left(take.ledger, waits.now);
     tell_sliding_times(take, waits.store, batch.stamp, one);
+    if (const Reservations& open = waits.store.reservations();
+        !one.admitted && !take.charge && !open.empty()) {
+      const ConfigRecord* const policy =
+          waits.store.policy_of(take.ledger.limit, take.ledger.key, take.key_text);
+      one.is_held_up = policy != nullptr && open.hold_up(policy->spec, take.ledger.key,
+                                                         take.priority, take.cost - one.remaining);
+    }
     const bool lacks_room = one.applied == Applied::kNoRoom;
     if (one.retry_after != base::Duration::max() && !lacks_room) {
       continue;

@@ -53,8 +53,7 @@ Outcome StrictLimits::apply(const StrictBatch& batch, const Context& shard) {
   }
   outcome.settled.reserve(batch.settles.size());
   for (const StrictSettle& settle : batch.settles) {
-    const auto of_call = QuotaLog(*this, shard).settle_call(settle);
-    outcome.settled.push_back(of_call ? *of_call : settle_one(settle, shard));
+    outcome.settled.push_back(apply(settle, shard));
   }
   return outcome;
 }
@@ -116,7 +115,7 @@ std::optional<WaitedCall> StrictLimits::waited_call(const KeyHash& id) const {
 
 bool StrictLimits::has_admitted(const KeyHash& id) const {
   if (const Reservation* const open = reservations_.find(id)) {
-    return open->reserved > Tokens{} || open->call.number != 0;
+    return open->held() > Tokens{} || open->call.number != 0;
   }
   const auto seen = ids_.find(id);
   return seen && !seen->end.is_void();
@@ -151,7 +150,7 @@ std::optional<StrictAnswer> StrictLimits::taken_before(const StrictTake& take,
     return again;
   }
   const Reservation* one = reservations_.find(take.id);
-  const bool called_off = one != nullptr && one->reserved == Tokens{} && one->settled;
+  const bool called_off = one != nullptr && one->is_called_off();
   if (called_off && (one->holder == 0 || one->holder == take.holder)) {
     COVERED("an acquire that was called off is not charged any more");
     return StrictAnswer{.applied = Applied::kDone, .is_late = true};
@@ -225,7 +224,7 @@ StrictLimits::Judged StrictLimits::judge(const StrictTake& take, const bucket::L
       spec.sliding && bug_ != Bug::kWindowUnchecked ? &windows_.log_of(id.key) : nullptr;
   const Duration length = window != nullptr ? bucket::sliding_length(spec) : Duration::zero();
   const Tokens level = window != nullptr ? std::clamp(spec.burst - window->used(length, shard.now),
-                                                      Tokens{}, in_bucket)
+                                                      -spec.debt(), in_bucket)
                                          : in_bucket;
   answer.remaining = level;
   if (!has_room(take, spec, *known, shard)) {
@@ -352,16 +351,21 @@ StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) 
       return QuotaLog(*this, shard).decide(take, found);
     case Engine::kStrictBucket:
     case Engine::kStrictOldQuota:
-      return take_tokens(take, spec, shard);
+      break;
     case Engine::kOwnedBucket:
     case Engine::kOwnedCounter:
-      break;
+      return {.applied = Applied::kNotStrict};
   }
-  return {.applied = Applied::kNotStrict};
+  auto [answer, has_effect] = take_tokens(take, spec, shard);
+  if (has_effect) {
+    remember_take(take, {.limit = spec.name, .key = take.ledger.key}, {}, answer, shard);
+  }
+  return answer;
 }
 
-StrictAnswer StrictLimits::take_tokens(const StrictTake& take, const bucket::LimitSpec& spec,
-                                       const Context& shard) {
+StrictLimits::Judged StrictLimits::take_tokens(const StrictTake& take,
+                                               const bucket::LimitSpec& spec,
+                                               const Context& shard) {
   const KeyHash& key = take.ledger.key;
   if (!spec.blocked() && !take.report) {
     for (const std::string& table : shard.buckets.left_behind(spec.name, key, shard.now)) {
@@ -369,11 +373,37 @@ StrictAnswer StrictLimits::take_tokens(const StrictTake& take, const bucket::Lim
           .move_key({.limit = table, .key = key}, spec);
     }
   }
-  auto [answer, has_effect] = judge(take, spec, shard.view());
-  if (has_effect) {
-    charge(take, spec, answer, shard);
+  if (spec.sliding && shard.buckets.version() >= kRealCostVersion &&
+      !windows_.has_room(take.ledger, static_cast<std::size_t>(spec.max_keys))) {
+    // The window may have been shortened since its keys last came.
+    if (const auto first = first_to_leave(take.ledger, shard.catalog);
+        first && first->at <= shard.now) {
+      windows_.reset(first->key);
+    }
   }
-  return answer;
+  Judged judged = judge(take, spec, shard.view());
+  if (judged.has_effect) {
+    charge(take, spec, judged.answer, shard);
+  }
+  return judged;
+}
+
+std::optional<SlidingWindows::Leaving> StrictLimits::first_to_leave(
+    const LedgerId& from, const LimitCatalog& catalog) const {
+  const auto length_of = [](const ConfigRecord* policy) {
+    const bool slides = policy != nullptr && policy->spec.sliding && !policy->spec.blocked();
+    return slides ? bucket::sliding_length(policy->spec) : Duration::zero();
+  };
+  Duration longest = length_of(catalog.limit(from.limit));
+  for (const ConfigRecord& group : catalog.key_groups().of(from.limit)) {
+    longest = std::max(longest, length_of(&group));
+  }
+  return windows_.first_to_leave(from, [&](const KeyHash& key) {
+    // A blocked key gets its former terms back, so its entries last as long as they were given.
+    const ConfigRecord* const own = catalog.key_limits().find(key);
+    const Duration length = own != nullptr ? length_of(own) : longest;
+    return length > Duration::zero() ? length : Duration::max();
+  });
 }
 
 // `answer` says whether the take is admitted, and has the level before it.
@@ -386,8 +416,12 @@ void StrictLimits::charge(const StrictTake& take, const bucket::LimitSpec& spec,
   shard.buckets.use(id, cost, spec.debt(), static_cast<std::size_t>(spec.max_keys), shard.now);
   QuotaRecords(shard.buckets, shard.counters).name(id, take.key_text);
   if (spec.sliding) {
-    windows_.add(take.ledger,
-                 {.at = shard.now, .length = bucket::sliding_length(spec), .cost = cost});
+    const Duration length = bucket::sliding_length(spec);
+    const bool is_exact = shard.buckets.version() < kRealCostVersion ||
+                          windows_.log_of(id.key).has_room_for_exact_times(spec.burst);
+    windows_.add(take.ledger, {.at = is_exact ? shard.now : bucket::sliding_step(shard.now, length),
+                               .length = length,
+                               .cost = cost});
   }
   answer.remaining = level - cost;
   if (!answer.admitted) {
@@ -399,7 +433,6 @@ void StrictLimits::charge(const StrictTake& take, const bucket::LimitSpec& spec,
     refunds.newer.amount += take.cost;
     refunds_.put(refunds);
   }
-  remember_take(take, id, {}, answer, shard);
 }
 
 void StrictLimits::remember_take(const StrictTake& take, const LedgerId& id,
@@ -503,95 +536,14 @@ StrictRefundsRecord StrictLimits::cut_refundable(const LedgerId& id, Tokens burs
   return refunds;
 }
 
-// A settlement does not say which group its key has: it is the one with a record of the key.
-LedgerId StrictLimits::refunded_bucket(const LedgerId& ledger, const Context& shard) const {
-  LedgerId id = shard.catalog.bucket_of(ledger);
-  if (id.limit == ledger.limit && !refunds_of(id, shard)) {
-    for (const ConfigRecord& group : shard.catalog.key_groups().of(ledger.limit)) {
-      id.limit = group.spec.name;
-      if (refunds_of(id, shard)) {
-        break;
-      }
-    }
-  }
-  return id;
-}
-
-// An acquire without reservation came to nothing, and nobody waits for its answer. If it arrives
-// only now, its id is known and nothing is charged.
-Settled StrictLimits::give_back(const StrictSettle& settle, const Context& shard) {
-  const auto taken = ids_.give_back(settle.id, shard.now);
-  id_writes_.touch(*ids_.find(settle.id));
-  if (const auto of_quota = QuotaLog(*this, shard).give_back(settle, taken)) {
-    return *of_quota;
-  }
-  if (taken && bug_ != Bug::kWindowKeepsRefused) {
-    windows_.withdraw(settle.ledger.key, *taken, settle.cost);
-  }
-  const LedgerId id = refunded_bucket(settle.ledger, shard);
-  const ConfigRecord* config = shard.catalog.limit(id.limit);
-  if (!taken || config == nullptr || !refunds_of(id, shard)) {
-    return {};
-  }
-  StrictRefundsRecord refunds = cut_refundable(id, config->spec.burst, shard);
-  Tokens none;
-  Tokens& left = *taken < refunds.older.from   ? none
-                 : *taken < refunds.newer.from ? refunds.older.amount
-                                               : refunds.newer.amount;
-  const Tokens back = std::min(settle.cost, left);
-  left -= back;
-  refunds_.put(refunds);
-  shard.buckets.put_back(id, back, shard.now);
-  return {.conflict = false, .refunded = back};
-}
-
-Settled StrictLimits::settle_one(const StrictSettle& settle, const Context& shard) {
-  const Reservation* one = reservations_.find(settle.id);
-  if (one == nullptr && settle.cost > Tokens{}) {
-    return give_back(settle, shard);
-  }
-  if (one == nullptr) {
-    reservations_.call_off(settle.id, settle.ledger, settle.actual, shard.now, settle.holder);
-    return shard.counters.unreserved(settle.ledger.limit);
-  }
-  if (settle.holder != 0 && (settle.holder != one->holder || one->repeated || one->settled)) {
-    COVERED("others were told that this id is admitted: it stays charged");
-    return {};
-  }
-  const ConfigRecord* config = shard.catalog.limit(one->bucket.limit);
-  if (settle.actual < Tokens{} || config == nullptr) {
-    return {};
-  }
-  const LedgerId bucket = one->bucket;
-  Settled told;
-  if (const auto of_quota = QuotaLog(*this, shard).settle(settle, bucket)) {
-    told = *of_quota;
-  } else {
-    const bool takes_back = settle.calls_off || bug_ == Bug::kWindowSettled;
-    if (takes_back && !one->settled && bug_ != Bug::kWindowKeepsRefused) {
-      windows_.withdraw(bucket.key, one->since,
-                        one->reserved - std::min(one->reserved, settle.actual));
-    }
-    const Tokens most = config->spec.sliding && !takes_back ? Tokens{} : one->reserved;
-    (void)cut_refundable(bucket, config->spec.burst, shard);
-    const Reservations::Settlement made = reservations_.settle(settle.id, settle.actual, most);
-    shard.buckets.put_back(bucket, made.back, shard.now);
-    told = made.told;
-  }
-  if (settle.holder != 0) {
-    reservations_.forget(settle.id);
-    reservations_.call_off(settle.id, settle.ledger, settle.actual, shard.now, settle.holder);
-  }
-  return told;
-}
-
 // ---- records ----
 
 void StrictLimits::keep_reservations() {
   for (const Reservations::Change& change : reservations_.take_changes()) {
     if (change.dropped) {
       const Reservation& gone = change.reservation;
-      doubt_calls(gone.call.number != 0 && !gone.settled ? gone.since : ShardTime{0});
+      doubt_calls(gone.call.number != 0 && !gone.settled && !change.goes_on ? gone.since
+                                                                            : ShardTime{0});
       reservation_writes_.drop(change.reservation);
     } else {
       reservation_writes_.touch(change.reservation);

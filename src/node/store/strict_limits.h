@@ -74,6 +74,10 @@ class StrictLimits {
   bool preview(std::span<const StrictTake> takes, const View& shard,
                std::vector<StrictAnswer>& answers) const;
 
+  // Of a few keys of a sliding limit, the one whose window is empty first under its present terms.
+  [[nodiscard]] std::optional<SlidingWindows::Leaving> first_to_leave(
+      const LedgerId& from, const LimitCatalog& catalog) const;
+
   // ---- changes of limits and keys ----
 
   // Records the id of an operator's reset, so that a retry has no effect.
@@ -111,6 +115,9 @@ class StrictLimits {
   // Keeps the id or the reservation of a take that was admitted. `mark`: if a counter has it.
   void remember_take(const StrictTake& take, const LedgerId& id, const bucket::CounterMark& mark,
                      StrictAnswer& answer, const Context& shard);
+  // Remembers how much is taken for a reservation that the log does not keep, and with a `settler`
+  // that it has ended. Its id then takes no excess twice.
+  void note_cost(const KeyHash& id, Tokens cost, std::uint64_t settler, ShardTime now);
   // Adds the record, or replaces that of its id.
   void put(const StrictIdRecord& record);
   // Whether a repeat of this id would be admitted.
@@ -154,8 +161,7 @@ class StrictLimits {
   // Adds an answer for each take.
   void decide_jointly(std::span<const StrictTake> takes, const Context& shard,
                       std::vector<StrictAnswer>& answers);
-  StrictAnswer take_tokens(const StrictTake& take, const bucket::LimitSpec& spec,
-                           const Context& shard);
+  Judged take_tokens(const StrictTake& take, const bucket::LimitSpec& spec, const Context& shard);
   void charge(const StrictTake& take, const bucket::LimitSpec& spec, StrictAnswer& answer,
               const Context& shard);
   std::optional<StrictAnswer> taken_before(const StrictTake& take, const Context& shard);
@@ -164,7 +170,14 @@ class StrictLimits {
                                                               const Context& shard) const;
   [[nodiscard]] LedgerId refunded_bucket(const LedgerId& ledger, const Context& shard) const;
   Settled give_back(const StrictSettle& settle, const Context& shard);
+  Settled apply(const StrictSettle& settle, const Context& shard);
+  Settled end(const StrictSettle& settle, const Context& shard);
   Settled settle_one(const StrictSettle& settle, const Context& shard);
+  // Settles the reservation of a bucket with these terms, and puts back what is unused.
+  Settled refund(const Reservation& one, const StrictSettle& settle, const bucket::LimitSpec& spec,
+                 const Context& shard);
+  // Returns the part that nothing has taken.
+  Tokens take_excess(const LedgerId& bucket, Tokens excess, const Context& shard);
 
   Bug bug_;
   StrictRefunds refunds_;

@@ -118,6 +118,7 @@ class TokenStore {
 
   // ---- keys with terms of their own ----
   [[nodiscard]] const KeyLimits& key_limits() const { return catalog_.key_limits(); }
+  [[nodiscard]] const LimitCatalog& catalog() const { return catalog_; }
   [[nodiscard]] const KeyGroups& key_groups() const { return catalog_.key_groups(); }
   // Whether the limit has groups, or tables of groups that it had.
   [[nodiscard]] bool has_groups(std::string_view limit) const {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "base/time.h"
@@ -26,6 +27,27 @@ struct CallName {
   std::uint64_t number = 0;
   std::uint64_t user = 0;  // who alone may settle it (access::Caller::number)
   friend bool operator==(const CallName&, const CallName&) = default;
+};
+
+// What a message does to the reservation that it names (protocol 6.11).
+struct CallStep {
+  enum class Act : std::uint8_t {
+    kSettle,
+    kRenew,
+    kRenewWithCost,  // its `actual` is the cost so far
+    kLapse,          // the leader settles an abandoned one at its last report
+    kNote  // the log remembers the cost that an owner has taken, and with a `settler` the end
+  };
+  Act act = Act::kSettle;
+  // From the reservation's id. With it, an owner that has lost the reservation takes it up again.
+  std::optional<base::Tokens> estimate = {};
+  bool is_old = false;  // by that id, it has expired unless it was renewed
+  friend bool operator==(const CallStep&, const CallStep&) = default;
+
+  [[nodiscard]] bool renews() const { return act == Act::kRenew || act == Act::kRenewWithCost; }
+  [[nodiscard]] std::optional<base::Tokens> cost_so_far(base::Tokens actual) const {
+    return act == Act::kRenewWithCost ? std::optional(actual) : std::nullopt;
+  }
 };
 
 // The tries of a request that waits have one number but for its last 16 bits, which count them.

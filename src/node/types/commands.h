@@ -187,6 +187,7 @@ struct StrictSettle {
   CallName call = {};        // these two as in SettlementRequest, from kCallsVersion on
   std::uint64_t settler = 0;
   bool calls_off = false;  // as in SettlementRequest
+  CallStep step = {};
 };
 struct StrictBatch {
   ShardTime stamp{0};
@@ -409,6 +410,8 @@ struct StrictAnswer {
   bool costlier = false;          // its id was admitted with a smaller cost
   bool is_late = false;           // as in DecisionReply
   bool spared = false;            // it only looked, because a take that it is joined to is refused
+  bool is_held_up = false;        // as in Decision; the leader adds it
+  Tokens extra = {};              // as in Decision
 };
 
 struct Outcome {

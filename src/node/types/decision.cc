@@ -1,76 +1,37 @@
 #include "node/types/decision.h"
 
-#include <array>
-#include <charconv>
+#include <algorithm>
 
-#include "base/endian.h"
 #include "base/key_hash.h"
 
 namespace brigade::node {
-namespace {
-
-void append_hex(std::string& out, std::uint64_t value) {
-  std::array<char, 16> digits{};
-  const auto end = std::to_chars(digits.data(), digits.data() + digits.size(), value, 16).ptr;
-  out.append(digits.data(), end);
-}
-
-}  // namespace
 
 std::uint64_t with_bucket(std::uint64_t hash, const AcquireRequest& part) {
   const std::uint64_t limit = base::hash_key(part.limit, hash).low;
   return base::hash_key(part.key, base::hash_key(part.priority, limit).low).low;
 }
 
-ReservationId made_for(std::uint64_t user, ReservationId id) {
-  if (user != 0 && !id.is_slot() && !id.is_kept()) {  // those are bound when they are taken
-    std::string name;
-    base::append_le(name, user);
-    id.secret ^= base::hash_key(name, id.salt).low;
-  }
-  return id;
-}
-
-std::string to_text(const ReservationId& id) {
-  std::string text;
-  append_hex(text, id.node);
-  text += '-';
-  append_hex(text, id.boot);
-  text += '-';
-  append_hex(text, id.sequence);
-  text += '-';
-  append_hex(text, id.secret);
-  return text;
-}
-
-bool parse(std::string_view text, ReservationId& out) {
-  out.secret = 0;
-  const char* at = text.data();
-  const char* const end = at + text.size();
-  std::array<std::uint64_t*, 4> parts{&out.node, &out.boot, &out.sequence, &out.secret};
-  for (std::size_t i = 0; i < parts.size(); ++i) {
-    if (i == 3 && at == end) {
-      break;  // without its secret it names nothing, but it is one
-    }
-    if (i > 0) {
-      if (at == end || *at != '-') {
-        return false;
-      }
-      ++at;
-    }
-    const auto [next, error] = std::from_chars(at, end, *parts.at(i), 16);
-    if (error != std::errc{}) {
-      return false;
-    }
-    at = next;
-  }
-  return at == end && out.sequence != 0;
-}
-
 Duration wait_to_tell(Duration minting, base::Drift drift) {
   // A node's slow line may be held back this much between two full readings of its clocks.
   constexpr Duration kHeldBack = std::chrono::microseconds(125);
   return minting > Duration::max() / 2 ? minting : drift.outlast(minting) + kHeldBack;
+}
+
+void shorten_held_up_waits(Decision& decision) {
+  constexpr Duration kSoon = base::seconds(1);
+  if (decision.each.empty()) {
+    if (decision.is_held_up && decision.why() == Reason::kEmpty) {
+      decision.retry_after = std::min(decision.retry_after, kSoon);
+    }
+    return;
+  }
+  if (!decision.refused() || std::ranges::none_of(decision.each, &Decision::is_held_up)) {
+    return;
+  }
+  std::ranges::for_each(decision.each, shorten_held_up_waits);
+  const auto longest = std::ranges::max_element(decision.each, {}, &Decision::retry_after);
+  decision.retry_after = longest->retry_after;
+  decision.refused_by = static_cast<std::uint32_t>(longest - decision.each.begin());
 }
 
 Reason Decision::why() const {

@@ -17,6 +17,7 @@
 #include "bucket/outcome.h"
 #include "node/types/arrival.h"
 #include "node/types/reason.h"
+#include "node/types/reservation_id.h"
 
 namespace brigade::node {
 
@@ -25,6 +26,9 @@ inline constexpr std::size_t kRequestLimitsMax = 32;
 
 using base::Duration;
 using base::Tokens;
+
+// The requester's own name for an answer it waits for; unique for the life of its process.
+using Ticket = std::uint64_t;
 
 struct Queueing;
 
@@ -106,32 +110,6 @@ struct PauseRequest {
   Duration lasts{0};  // above 0; capped by `max_pause`
 };
 
-// A reservation's name, unique for the life of the cluster: "<node>-<boot>-<sequence>-<secret>" in
-// hex as text.
-struct ReservationId {
-  std::uint64_t node = 0;
-  std::uint64_t boot = 0;
-  std::uint64_t sequence = 0;  // 0: none
-  std::uint64_t secret = 0;    // random: who does not know it cannot settle the reservation
-  // Not part of the text.
-  std::uint64_t salt = 0;  // of a new one: random, and shown to nobody
-  std::uint64_t user = 0;  // who settles it (access::Caller::number); 0: there are no users
-  friend auto operator<=>(const ReservationId&, const ReservationId&) = default;
-
-  // The sequence of a slot has this bit, and its shard in the lowest 32. Any node can settle it.
-  static constexpr std::uint64_t kSlot = std::uint64_t{1} << 63U;
-  [[nodiscard]] bool is_slot() const { return (sequence & kSlot) != 0; }
-  // Otherwise this bit says that the owner of a quota keeps it (quota_calls.h), with the same
-  // effect.
-  static constexpr std::uint64_t kKept = kSlot >> 1U;
-  [[nodiscard]] bool is_kept() const { return (sequence & (kSlot | kKept)) == kKept; }
-};
-// A new id with this user's own secret: another user cannot settle it, at any node.
-ReservationId made_for(std::uint64_t user, ReservationId id);
-std::string to_text(const ReservationId& id);
-// False when the text is no reservation id.
-bool parse(std::string_view text, ReservationId& out);
-
 struct Decision {
   Verdict verdict = Verdict::kRefused;
   Source source = Source::kLocal;
@@ -140,11 +118,13 @@ struct Decision {
   bool repeated = false;          // another request with its id was counted, and this one is not
   bool called_off = false;        // its owner was told to give back what it may have taken
   bool has_place = false;         // as in DecisionReply
+  bool is_held_up = false;        // refused, but it would fit without the key's open reservations
   Tokens remaining;               // the deciding bucket's level afterwards; below zero: in debt
   // kRefused: until the missing tokens are there, unless others take them. See wait_to_tell().
   Duration retry_after{0};
   Tokens burst;  // the limit's configured burst and rate, for headers
   base::Rate rate;
+  Tokens extra;               // of a quota: the key's credit and overage in this window
   Tokens own_burst;           // of a spread limit: what the deciding node has of it; zero: all
   ReservationId reservation;  // sequence 0 unless asked for and admitted
   // The deciding bucket's rights end here on this machine's fast line. Whoever delivers an
@@ -213,6 +193,10 @@ struct Decision {
 // Buckets mint as if their clock were fast, and that clock may be slow (protocol 6.6).
 Duration wait_to_tell(Duration minting, base::Drift drift);
 
+// Tells a request that is held up by open reservations to retry soon, since their settlements may
+// come at any time. Queues need the true wait, so this is only for the client.
+void shorten_held_up_waits(Decision& decision);
+
 // What a limit that only counts (`shadow`) makes of its own refusal, whatever the reason: an
 // admission that took nothing. False when it is no refusal of the limit: then nothing changes.
 bool cast_shadow(Decision& decision);
@@ -245,7 +229,7 @@ struct SettleRequest {
   std::string_view slot_name = {};
   std::optional<Tokens> actual = {};  // may be left out for a slot: the cost was as reserved
   bucket::Outcome outcome = bucket::Outcome::kOk;
-  bool renews = false;  // it does not end the slot `id`, but starts its `hold` again
+  bool renews = false;  // it keeps `id` for longer; `actual` is then the cost so far, if known
 
   // An undecided call of `limit` and `key` has used `actual` (protocol 6.27).
   struct Report {
@@ -262,7 +246,7 @@ enum class SettleVerdict : std::uint8_t {
   kSettled,
   kConflict,    // settled before, or being settled
   kUnknown,     // no such reservation, or its node has restarted
-  kBadRequest,  // a cost below zero, or a renewal of what is no slot
+  kBadRequest,  // a cost below zero, or a renewal before the cluster knows those
   kNoWay,       // no leader, or not the node that keeps it, answered: it may be tried again
   // Only of a report, for which kSettled means counted, and kConflict uncounted:
   kNoQuota,     // its limit has no windows
@@ -271,9 +255,8 @@ enum class SettleVerdict : std::uint8_t {
 struct SettleReply {
   SettleVerdict verdict = SettleVerdict::kUnknown;
   Tokens refunded;
-  Tokens overdraft;               // used above the reservation, and not charged
-  Duration hold{0};               // of a renewal: the slot lasts so long from when it was asked for
-  std::string uncharged_by = {};  // the quota that has billed `overdraft`, and does not charge it
+  Tokens overdraft;  // used above the reservation, and not charged
+  Duration hold{0};  // of a slot's renewal: it lasts so long from when it was asked for
 };
 
 const char* to_text(Source source);

@@ -56,6 +56,7 @@ namespace brigade::node {
   BUG(kHomeFromReceipt, kPlain, \
       "home authority is dated from a round's confirmation, not from its start") \
   BUG(kRefundTwice, kReserve, "a settlement that is repeated refunds again") \
+  BUG(kExcessUncharged, kExcess, "a cost above the estimate takes no tokens") \
   BUG(kRefundUncapped, kReserve, "minting does not eat into what is refundable") \
   BUG(kRefundUsed, kReserve, "a settlement refunds what was used as well") \
   BUG(kHandoverBesideChange, kKeys, \
@@ -109,7 +110,7 @@ namespace brigade::node {
   BUG(kWindowUnchecked, kSliding, "X1: a sliding window admits whatever its bucket has") \
   BUG(kWindowNotStored, kSlidingStops, "X2: a replica keeps a window's entries only in memory") \
   BUG(kRecordsNotCopied, kSlidingStops, "pages are deleted before all their records are copied") \
-  BUG(kWindowSettled, kSliding, "X3: a client's settlement takes back an entry of a window") \
+  BUG(kWindowSettled, kSliding, "X3: a settlement takes back more of a window than was unused") \
   BUG(kWindowKeepsRefused, kSlidingPairs, "X4: a request that came to nothing keeps its entry") \
   BUG(kAdmittedInDebt, kCharges, "requests of a known cost are taken below zero, too") \
   BUG(kDebtForgotten, kCharges, "a new leader takes keys for empty that may be in debt") \

@@ -29,12 +29,10 @@
 #include "node/types/published.h"
 #include "node/types/records.h"
 #include "node/types/rights.h"
+#include "node/types/settlements.h"
 #include "raft/messages.h"
 
 namespace brigade::node {
-
-// The requester's own name for an answer it waits for; unique for the life of its process.
-using Ticket = std::uint64_t;
 
 // ---- sessions (protocol 3) ----
 
@@ -260,8 +258,10 @@ struct DecisionReply {
   std::uint64_t call = 0;  // not 0: the owner keeps the call, under this CallName::number
   std::vector<DecisionReply> others = {};  // to those of a joint request, if it was decided
   bool spared = false;  // this part was only looked at, because another one was or may be refused
-  bool has_place = false;  // in the queue, and its turn comes within its wait (protocol 15.2)
-  bool is_late = false;    // not sent: the request was refused because its call had ended
+  bool has_place = false;   // in the queue, and its turn comes within its wait (protocol 15.2)
+  bool is_held_up = false;  // as in Decision
+  Tokens extra = {};        // likewise
+  bool is_late = false;     // not sent: the request was refused because its call had ended
 };
 // Of a joint request, or of its reply. The first part is 0.
 template <class Joint>
@@ -278,49 +278,6 @@ using DecisionRequests = Batch<DecisionRequest>;
 using DecisionReplies = Batch<DecisionReply>;
 using DeputyRequests = Batch<DeputyRequest>;
 using DeputyReplies = Batch<DeputyReply>;
-// Ends a reservation on a home key or a strict limit: with what was used, or with nothing when the
-// acquire that it belongs to came to nothing. Repeated until it is answered.
-struct SettlementRequest {
-  // The ticket of one that is sent once and needs no reply: the whole reservation was used, and
-  // its owner may forget it (protocol 6.10).
-  static constexpr Ticket kClose = 0;
-
-  ShardId shard;
-  Ticket ticket = 0;
-  LedgerId ledger;
-  KeyHash id;
-  Tokens actual;
-  Ticket holder = 0;          // not 0: only what this request was charged, and the id is free again
-  Tokens cost;                // of a strict acquire that was not reserved, and comes to nothing
-  KeyHash former_id = {};     // as in its DecisionRequest
-  std::string key_text = {};  // likewise; an overdraft is charged with it
-  std::optional<Tokens> melted = {};  // set exactly if it is about an advance (D5)
-  CallName call = {};
-  // Not 0: a client settles the call, and only the owner knows its ledger. Its copies have the same
-  // number, which is odd for the reservation of a repeat.
-  std::uint64_t settler = 0;
-  bool forgets = false;    // as kClose, but it is answered
-  bool calls_off = false;  // no client was admitted, so a sliding window forgets the request
-};
-struct SettlementReply {
-  Ticket ticket = 0;
-  bool elsewhere = false;  // not the leader: nothing happened, ask `leader`
-  bool unknown = false;    // may or may not have happened: ask again, perhaps the same leader
-  NodeId leader;
-  Settled settled;
-};
-// A client settles at another node than the one that keeps its reservation, which is asked.
-// Repeated until it is answered.
-struct ForwardedSettleRequest {
-  Ticket ticket = 0;
-  ReservationId reservation;
-  Tokens actual;
-  bucket::Outcome outcome = bucket::Outcome::kOk;
-};
-struct ForwardedSettleReply {
-  Ticket ticket = 0;
-  SettleReply reply;
-};
 
 // ---- slots (protocol 9) ----
 
@@ -349,7 +306,8 @@ struct SlotRenewRequest {
   ShardId shard;
   Ticket ticket = 0;
   KeyHash id;
-  bool disowns = false;  // its holder seems to be gone for good
+  bool disowns = false;             // its holder seems to be gone for good
+  std::optional<Tokens> cost = {};  // of its call so far
 };
 // The owner tells the slot's holder, which answers the request.
 struct SlotRenewed {

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <variant>
 
+#include "bucket/sliding_log.h"
 #include "node/types/commands.h"
 
 namespace brigade::node {
@@ -13,7 +14,8 @@ bool keeps_skips(const CounterUpdate& update) {
 }
 
 bool uses_safe_defaults(const bucket::LimitSpec& spec) {
-  return spec.slow_below_one || spec.keep_in_memory;
+  return spec.slow_below_one || spec.keep_in_memory || spec.charges_excess ||
+         bucket::is_large_window(spec);
 }
 
 }  // namespace
@@ -26,6 +28,12 @@ ClusterVersion needed_version(const Command& command) {
   if (const auto* const batch = std::get_if<StrictBatch>(&command);
       batch != nullptr && std::ranges::any_of(batch->takes, &StrictTake::joins_next)) {
     return kJointTakesVersion;
+  }
+  if (const auto* const batch = std::get_if<StrictBatch>(&command);
+      batch != nullptr && std::ranges::any_of(batch->settles, [](const StrictSettle& one) {
+        return one.step != CallStep();
+      })) {
+    return kRealCostVersion;
   }
   const auto* const change = std::get_if<Configure>(&command);
   return change != nullptr && std::ranges::any_of(change->limits, uses_safe_defaults)

@@ -4,31 +4,10 @@
 #include <string>
 
 #include "base/coverage.h"
-#include "base/endian.h"
 #include "node/types/injected_bugs.h"
 
 namespace brigade::node {
 namespace {
-
-// The sequence of an id has whether it is a repeat's, the second of its issue, a check sum, and the
-// shard.
-constexpr unsigned kSecondShift = 40;
-constexpr std::uint64_t kSecondMask = (std::uint64_t{1} << 21U) - 1;
-constexpr std::uint64_t kOfRepeat = ReservationId::kKept >> 1U;
-constexpr std::uint64_t kCheckMask = 0xff'ffff'0000;
-constexpr std::uint64_t kShardMask = 0xffff;
-
-std::uint64_t second_of(std::int64_t wall_ms) {
-  return static_cast<std::uint64_t>(wall_ms / 1000) & kSecondMask;
-}
-
-std::uint64_t check_sum(const ReservationId& id) {
-  std::string bytes;
-  for (const std::uint64_t part : {id.node, id.boot, id.sequence & ~kCheckMask, id.secret}) {
-    base::append_le(bytes, part);
-  }
-  return base::hash_key(bytes, id.user).low & kCheckMask;
-}
 
 bucket::Bill::Unsettled unsettled_of(const QuotaKey& key, const Reservations& reservations) {
   const bucket::OpenUse& calls = key.counter.purse->calls;
@@ -81,6 +60,17 @@ void QuotaKey::count_reported(const Reservations& reservations, Tokens cost,
   }
 }
 
+bool QuotaKey::is_closed(const bucket::CounterMark& made) const {
+  if (made.period == counter.period || version < kRealCostVersion) {
+    return false;
+  }
+  const LoggedCalendar& calendar = table.logged(counter.calendar);
+  const std::int64_t begun_ms =
+      table.calendar(calendar).numbered(calendar.present.number).begins_ms;
+  return made.period + 1 != counter.period ||
+         base::milliseconds(wall_ms - begun_ms) >= Reservations::kWindow;
+}
+
 Settled QuotaKey::settle(Reservations& reservations, const KeyHash& id, Tokens actual,
                          std::uint64_t settler) const {
   const Reservation& one = *reservations.find(id);
@@ -93,50 +83,34 @@ Settled QuotaKey::settle(Reservations& reservations, const KeyHash& id, Tokens a
     return told;
   }
   bucket::CounterMark made = one.counted;
-  if (made.calendar != counter.calendar) {
+  if (made.period != 0 && made.calendar != counter.calendar) {
     made =
         moved(made, table.logged(made.calendar), table.logged(counter.calendar), counter.calendar);
   }
   made.only_use = made.only_use && bug != Bug::kFreeUseRefunded;
   const bool is_late = bug == Bug::kCounterRefundedLate && !counter.refunds(made);
-  const auto [refunded, overdraft] =
-      bill(reservations).settle(made, one.reserved, bug == Bug::kRefundUsed ? Tokens{} : actual);
+  Tokens estimate = one.reserved;
+  Tokens cost = bug == Bug::kRefundUsed ? Tokens{} : one.uncounted(actual);
+  if (made.period == 0 || is_closed(made)) {
+    COVERED("a cost that comes too late for its call's window counts in the running one");
+    const bool only_use = made.only_use;
+    made = counter.mark();
+    made.only_use = only_use;
+    estimate = {};
+    cost = one.excess(actual);
+  }
+  bucket::Bill present = bill(reservations);
+  const auto [refunded, overdraft] = present.settle(made, estimate, cost);
+  if (one.renewed.is_regained) {
+    present.add_error(cost, false);  // the lost owner may have counted it
+  }
   if (is_late && actual < one.reserved) {
     counter.settle({}, {}, one.reserved - actual);
   }
   told.refunded = refunded;
-  told.overdraft = overdraft;
+  told.overdraft = one.renewed.overdraft + overdraft;
   reservations.end(id, actual, told, settler);
   return told;
-}
-
-ReservationId reservation_id(const KeptCall& call, std::int64_t wall_ms) {
-  ReservationId id{
-      .node = call.id.high,
-      .boot = call.id.low,
-      .sequence = ReservationId::kKept | second_of(wall_ms) << kSecondShift | call.shard.value(),
-      .secret = call.name.number,
-      .user = call.name.user};
-  id.sequence |= call.of_repeat ? kOfRepeat : 0;
-  id.sequence |= check_sum(id);
-  return id;
-}
-
-std::optional<KeptCall> kept_call(const ReservationId& id) {
-  if ((id.sequence & kCheckMask) != check_sum(id) || id.secret == 0) {
-    return std::nullopt;
-  }
-  return KeptCall{.shard = ShardId(static_cast<std::uint32_t>(id.sequence & kShardMask)),
-                  .id = {.high = id.node, .low = id.boot},
-                  .name = {.number = id.secret, .user = id.user},
-                  .of_repeat = (id.sequence & kOfRepeat) != 0};
-}
-
-bool has_expired(const ReservationId& id, std::int64_t wall_ms) {
-  constexpr std::uint64_t kSkew = 5;  // seconds by which the clocks of two nodes may differ
-  const std::uint64_t age =
-      (second_of(wall_ms) + kSkew - (id.sequence >> kSecondShift)) & kSecondMask;
-  return base::seconds(static_cast<std::int64_t>(age)) >= Reservations::kWindow;
 }
 
 }  // namespace brigade::node

@@ -1,4 +1,4 @@
-// The calls that the owner of a quota keeps: how their reservations are named and settled
+// The calls that the owner of a quota keeps: how they are counted and settled
 // (protocol 6.27). The log does this for a strict quota, and the leader for another.
 #pragma once
 
@@ -21,6 +21,7 @@ struct QuotaKey {
   bucket::Counter& counter;
   ClusterVersion version = kNewestVersion;
   Bug bug = {};
+  std::int64_t wall_ms = 0;  // of a settlement
 
   [[nodiscard]] bucket::Bill bill(const Reservations& reservations) const;
   // Counts a request. With `keeps`, its cost stays open. Returns the part that nothing has taken.
@@ -40,19 +41,10 @@ struct QuotaKey {
   // Settles the key's reservation with this id, once. `settler`: as in SettlementRequest.
   Settled settle(Reservations& reservations, const KeyHash& id, Tokens actual,
                  std::uint64_t settler) const;
-};
 
-// What the id of such a reservation says.
-struct KeptCall {
-  ShardId shard;
-  KeyHash id;
-  CallName name;
-  bool of_repeat = false;  // it was given to a repeat of the call's id
+ private:
+  // Whether users may have billed the window of this mark, so that nothing may change it.
+  [[nodiscard]] bool is_closed(const bucket::CounterMark& made) const;
 };
-[[nodiscard]] ReservationId reservation_id(const KeptCall& call, std::int64_t wall_ms);
-// Nullopt: no node has given this id to `id.user`.
-[[nodiscard]] std::optional<KeptCall> kept_call(const ReservationId& id);
-// Whether the reservation is about as old as one can be, or older.
-[[nodiscard]] bool has_expired(const ReservationId& id, std::int64_t wall_ms);
 
 }  // namespace brigade::node

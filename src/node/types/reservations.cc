@@ -1,6 +1,7 @@
 #include "node/types/reservations.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "base/check.h"
 #include "base/coverage.h"
@@ -9,10 +10,44 @@
 #include "node/types/table_id.h"
 
 namespace brigade::node {
+namespace {
+
+// Whether its settlement matters even if it can refund nothing.
+bool is_call(const Reservation& one) {
+  return one.call.number != 0 || one.renewed != Reservation::Renewed();
+}
+
+}  // namespace
 
 bool consistent(const Reservation& one) {
   return one.refundable >= Tokens{} && one.refundable <= one.reserved &&
          (!one.settled || one.refundable == Tokens{});
+}
+
+Reservation Reservation::regained(const KeyHash& id, const LedgerId& bucket, const CallName& call,
+                                  Tokens taken, ShardTime now) {
+  COVERED("a lost reservation is taken up again from its id");
+  return {.id = id,
+          .bucket = bucket,
+          .since = now,
+          .call = call,
+          .renewed = {.counted = taken, .is_regained = true}};
+}
+
+Settled Reservation::settled_again(Tokens cost, std::uint64_t by) const {
+  COVERED("a settlement is repeated");
+  return {.conflict = cost != actual || (by != settler && !repeated),
+          .refunded = refunded,
+          .excess = Excess::kTaken,
+          .overdraft = overdraft};
+}
+
+std::optional<Tokens> Reservation::due(std::optional<Tokens> cost_so_far,
+                                       const CounterTableRecord* table) const {
+  const bool has_ended = table != nullptr && counted.period != 0 &&
+                         table->logged(counted.calendar).age.period != counted.period;
+  const Tokens cost = std::max(renewed.counted, cost_so_far.value_or(Tokens{}));
+  return has_ended || cost > held() ? std::optional(cost) : std::nullopt;
 }
 
 Reservations::Reservations(std::size_t most, bool recorded, Bug bug)
@@ -45,6 +80,12 @@ Tokens Reservations::refundable_before(std::string_view limit, const KeyHash& ke
   return open.before_period;
 }
 
+bool Reservations::hold_up(const bucket::LimitSpec& policy, const KeyHash& key,
+                           std::string_view priority, Tokens lack) const {
+  const Tokens open = refundable(policy.has_windows() ? TableId(policy).limit() : policy.name, key);
+  return open > Tokens{} && open >= lack + policy.kept_from(priority, policy.burst);
+}
+
 std::vector<KeyHash> Reservations::keys_of(std::string_view limit) const {
   std::vector<KeyHash> keys;
   for (auto it = open_.lower_bound(View(limit, KeyHash{}));
@@ -64,10 +105,9 @@ std::vector<Reservation> Reservations::newest_open(std::size_t most) const {
       }
     }
   };
-  add_where(most, [](const Reservation& one) { return one.call.number != 0 && !one.settled; });
-  add_where(most, [](const Reservation& one) {
-    return one.call.number == 0 && one.refundable > Tokens{};
-  });
+  add_where(most, [](const Reservation& one) { return is_call(one) && !one.settled; });
+  add_where(most,
+            [](const Reservation& one) { return !is_call(one) && one.refundable > Tokens{}; });
   add_where(std::min(most, open.size() + kSettledMax),
             [](const Reservation& one) { return one.settler != 0; });
   return open;
@@ -92,6 +132,8 @@ bool Reservations::add(Reservation reservation) {
   ages_.insert(age);
   if (reservation.settled) {
     settled_.insert(age);
+  } else if (reservation.renewed.final_cost) {
+    lapsing_.insert(age);
   }
   if (reservation.refundable > Tokens{}) {
     Open& open = open_[reservation.bucket];
@@ -182,8 +224,9 @@ Reservations::Settlement Reservations::settle(const KeyHash& id, Tokens actual, 
     const Settled told{.conflict = actual != one.actual, .refunded = one.refunded};
     return {.told = told, .back = bug_ == Bug::kRefundTwice ? one.refunded : Tokens{}};
   }
-  const Tokens unused =
-      bug_ == Bug::kRefundUsed ? one.reserved : std::max(Tokens{}, one.reserved - actual);
+  const Tokens unused = bug_ == Bug::kRefundUsed
+                            ? one.reserved
+                            : std::max(Tokens{}, one.reserved - one.uncounted(actual));
   mark_settled(one, actual, std::min({unused, one.refundable, most}));
   return {.told = {.refunded = one.refunded}, .back = one.refunded};
 }
@@ -195,6 +238,7 @@ void Reservations::mark_settled(Reservation& reservation, Tokens actual, Tokens 
   if (!is_pinned(reservation)) {
     settled_.emplace(reservation.since, reservation.id);
   }
+  lapsing_.erase({reservation.since, reservation.id});
   close(reservation);
   note(reservation);
 }
@@ -203,6 +247,36 @@ void Reservations::set_told(const KeyHash& id, ToldRequests told) {
   Reservation& one = by_id_.at(id);
   one.told = std::move(told);
   note(one);
+}
+
+void Reservations::renew(Reservation before, std::optional<Tokens> cost_so_far,
+                         std::optional<Tokens> due, ShardTime now) {
+  forget(before.id);
+  for (Change& change : changes_ | std::views::reverse) {
+    if (change.dropped && change.reservation.id == before.id) {
+      change.goes_on = true;
+      break;
+    }
+  }
+  Reservation::Renewed& renewed = before.renewed;
+  renewed.age += now - std::exchange(before.since, now);
+  renewed.final_cost = cost_so_far ? cost_so_far : renewed.final_cost;
+  if (due) {
+    renewed.final_cost = renewed.final_cost.value_or(before.held());
+    renewed.counted = *due;
+    before.reserved = before.refundable = {};
+    before.counted = {.only_use = before.counted.only_use};
+  }
+  add(std::move(before));
+}
+
+std::vector<Reservation> Reservations::lapsed(ShardTime now, std::size_t most) const {
+  std::vector<Reservation> all;
+  for (auto age = lapsing_.begin();
+       age != lapsing_.end() && age->first + kRenewedFor <= now && all.size() < most; ++age) {
+    all.push_back(by_id_.at(age->second));
+  }
+  return all;
 }
 
 void Reservations::end(const KeyHash& id, Tokens actual, const Settled& told,
@@ -221,8 +295,8 @@ Settled Reservations::settle(const KeyHash& id, Tokens actual, const bucket::Lim
   const bucket::CounterMark made = one.counted;
   const bool refunds = counter.refunds(made) || bug_ == Bug::kCounterRefundedLate ||
                        (made.only_use && bug_ == Bug::kFreeUseRefunded);
-  if (!again && !made.only_use && actual > one.reserved &&
-      (limit.charges || one.reserved == Tokens{})) {
+  if (!again && !made.only_use && actual > one.held() &&
+      (limit.takes_excess() || one.reserved == Tokens{})) {
     one.counted = {};
     if (const auto open = open_.find(one.bucket); open != open_.end()) {
       open->second.period = 0;
@@ -230,8 +304,8 @@ Settled Reservations::settle(const KeyHash& id, Tokens actual, const bucket::Lim
   }
   auto [told, back] = settle(id, actual, counter.refundable(made, refunds));
   const bool billed = one.counted.period != 0;
-  counter.settle(made, again || !billed ? Tokens{} : actual - one.reserved, back);
-  if (actual > one.reserved && billed && made.period == counter.period) {
+  counter.settle(made, again || !billed ? Tokens{} : one.uncounted(actual) - one.reserved, back);
+  if (actual > one.held() && billed && made.period == counter.period) {
     counter.notice_use(limit);
   }
   told.excess = one.reserved == Tokens{} ? Excess::kUnreserved
@@ -310,6 +384,7 @@ void Reservations::forget(const KeyHash& id) {
   close(found->second);
   ages_.erase({found->second.since, id});
   settled_.erase({found->second.since, id});
+  lapsing_.erase({found->second.since, id});
   note(found->second, true);
   by_id_.erase(found);
 }
@@ -342,7 +417,7 @@ void Reservations::trim(std::size_t kept, ShardTime now) {
   while (count() > least && age != ages_.end() && age->first + kLeastWindow < now) {
     const KeyHash id = (age++)->second;
     const Reservation& one = by_id_.at(id);
-    const bool is_open = one.call.number != 0 ? !one.settled : one.refundable > Tokens{};
+    const bool is_open = is_call(one) ? !one.settled : one.refundable > Tokens{};
     is_open ? open.push_back(id) : forget(id);
   }
   // A few long calls keep their refunds, however many short ones have come since.

@@ -9,6 +9,7 @@
 // settled ones included, and kWindow; the oldest is forgotten, which means spent.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -27,11 +28,13 @@
 
 namespace brigade::node {
 
+struct Settled;
+
 struct Reservation {
   KeyHash id;
   LedgerId bucket;
-  ShardTime since{0};        // the owner's clock when it was made
-  Tokens reserved;           // zero: it was called off before it was made, and never will be
+  ShardTime since{0};        // the owner's clock when it was made or renewed
+  Tokens reserved;           // see also `renewed`
   Tokens remaining;          // what its acquire was told
   Tokens refundable;         // of what was reserved, still; zero once settled
   std::uint64_t holder = 0;  // the request that was charged
@@ -47,7 +50,35 @@ struct Reservation {
   std::uint64_t settler = 0;  // as in SettlementRequest
   ToldRequests told = {};
   Tokens overdraft = {};  // settled: what was used, and taken from nothing
+  struct Renewed {
+    base::Duration age{0};                  // of the call, at `since`
+    Tokens counted = {};                    // for good, beside `reserved`
+    Tokens overdraft = {};                  // the part of that which nothing has taken
+    std::optional<Tokens> final_cost = {};  // if it is abandoned; nullopt: all that it holds
+    bool is_regained = false;               // an owner had lost it
+    friend bool operator==(const Renewed&, const Renewed&) = default;
+  };
+  Renewed renewed = {};
   friend bool operator==(const Reservation&, const Reservation&) = default;
+
+  // One that an owner has lost, and of which so much is taken. Nothing of that can be refunded.
+  [[nodiscard]] static Reservation regained(const KeyHash& id, const LedgerId& bucket,
+                                            const CallName& call, Tokens taken, ShardTime now);
+  [[nodiscard]] Tokens held() const { return renewed.counted + reserved; }
+  // Of the call's whole cost: the part that its renewals have not counted, and the part above all
+  // that it holds.
+  [[nodiscard]] Tokens uncounted(Tokens cost) const {
+    return std::max(Tokens{}, cost - renewed.counted);
+  }
+  [[nodiscard]] Tokens excess(Tokens cost) const { return std::max(Tokens{}, cost - held()); }
+  [[nodiscard]] bool is_called_off() const { return settled && held() == Tokens{}; }
+  // What a client's settlement is told when it is settled already. The repeats of a request's id
+  // may each settle it, with one cost.
+  [[nodiscard]] Settled settled_again(Tokens cost, std::uint64_t by) const;
+  // The cost at which a renewal first settles it, since it has outgrown what it holds or its
+  // quota's window. Nullopt: neither. `table`: of its quota, if it has one.
+  [[nodiscard]] std::optional<Tokens> due(std::optional<Tokens> cost_so_far,
+                                          const CounterTableRecord* table) const;
 };
 // What is read from elsewhere may be senseless.
 [[nodiscard]] bool consistent(const Reservation& reservation);
@@ -60,7 +91,7 @@ enum class Excess : std::uint8_t {
   kUnreserved,  // the owner has no reserved cost: that was 0, or the reservation is forgotten
   kTaken        // the settlement did, and charged it if the limit charges: see Settled::overdraft
 };
-// `charges`: the limit has `overdraft: charge`, as far as the settling node knows.
+// `charges`: LimitSpec::takes_excess(), as far as the settling node knows.
 [[nodiscard]] inline bool needs_charge(Excess excess, bool charges) {
   return excess == Excess::kUnbilled ||
          (charges && excess != Excess::kBilled && excess != Excess::kTaken);
@@ -82,6 +113,9 @@ class Reservations {
  public:
   // How long after it was made a reservation can be settled.
   static constexpr base::Duration kWindow = std::chrono::minutes(10);
+  // The same after a renewal. An abandoned one is then settled, in time for the export of its
+  // window.
+  static constexpr base::Duration kRenewedFor = std::chrono::minutes(9);
   // However short memory is, a request that is repeated within this time is charged once.
   static constexpr base::Duration kLeastWindow = base::seconds(5);
   static constexpr std::size_t kTrimmedMax = 8192;
@@ -107,11 +141,14 @@ class Reservations {
   // The part of that which a counter has counted before this period.
   [[nodiscard]] Tokens refundable_before(std::string_view limit, const KeyHash& key,
                                          std::uint32_t period) const;
+  // Whether the key's reservations may give back what a request of this class lacks.
+  [[nodiscard]] bool hold_up(const bucket::LimitSpec& policy, const KeyHash& key,
+                             std::string_view priority, Tokens lack) const;
   // The keys of this limit with something refundable.
   [[nodiscard]] std::vector<KeyHash> keys_of(std::string_view limit) const;
   [[nodiscard]] const std::map<KeyHash, Reservation>& all() const { return by_id_; }
-  // At most `most` for a Handover, the newest: open calls of quotas, then the others that may
-  // still give something back, and then a few calls that clients have settled.
+  // At most `most` for a Handover, the newest: open calls of quotas and renewed ones, then the
+  // others that may still give something back, and then a few calls that clients have settled.
   [[nodiscard]] std::vector<Reservation> newest_open(std::size_t most) const;
 
   // False when the id is known already; nothing changes then. Requires: consistent.
@@ -141,7 +178,12 @@ class Reservations {
   Settled settle(const KeyHash& id, Tokens actual, const bucket::LimitSpec& limit,
                  bucket::Counter& counter);
   void set_told(const KeyHash& id, ToldRequests told);
-  // Notes a settlement that the caller has applied to the counter.
+  // The call goes on. `before` is its reservation as it was before the settlement at `due`, if any.
+  void renew(Reservation before, std::optional<Tokens> cost_so_far, std::optional<Tokens> due,
+             ShardTime now);
+  // At most `most` abandoned ones, which must be settled at their `final_cost`.
+  [[nodiscard]] std::vector<Reservation> lapsed(ShardTime now, std::size_t most) const;
+  // Notes a settlement that the caller has applied to the counter or the bucket.
   void end(const KeyHash& id, Tokens actual, const Settled& told, std::uint64_t settler);
   // Moves reservations from buckets to the counters that `counter_of` finds for their limits' keys.
   void adopt(const std::function<std::optional<bucket::Counter>(const LedgerId&)>& counter_of);
@@ -160,6 +202,7 @@ class Reservations {
   struct Change {
     Reservation reservation;
     bool dropped = false;
+    bool goes_on = false;  // with `dropped`: it is renewed
   };
   // What changed since the last call, in order.
   std::vector<Change> take_changes() { return std::exchange(changes_, {}); }
@@ -206,6 +249,7 @@ class Reservations {
   std::map<KeyHash, Reservation> by_id_;
   std::set<Age> ages_;
   std::set<Age> settled_;  // of those
+  std::set<Age> lapsing_;  // of those, the open ones with a `final_cost`
   std::map<LedgerId, Open, ByName> open_;
   std::vector<Change> changes_;
   std::uint64_t revision_ = 0;

@@ -21,6 +21,9 @@ constexpr ClusterVersion kSafeDefaultsVersion = 15;
 constexpr ClusterVersion kKeptSkipsVersion = 15;
 // From this one on the log decides several strict limits of a key together.
 constexpr ClusterVersion kJointTakesVersion = 15;
+// From this one on owners keep the reservations of rates, any reservation can be renewed, and a
+// sliding window counts settled costs.
+constexpr ClusterVersion kRealCostVersion = 15;
 // From this one on a replica stores the records that requests change in pages.
 constexpr ClusterVersion kRecordPagesVersion = 15;
 

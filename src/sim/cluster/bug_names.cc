@@ -52,6 +52,7 @@ constexpr const char* kRegions = "--mix --with regions";
 constexpr const char* kRenewals = "--mix --with slots,renewals,crashes,one_key";
 constexpr const char* kResets = "--mix --with windows,reserve,resets,hot,one_key";
 constexpr const char* kSlowDisk = "--mix --with slow_disk";
+constexpr const char* kExcess = "--mix --with reserve,excess,one_key";
 constexpr const char* kSliding = "--mix --with sliding,reserve,one_key";
 constexpr const char* kSlidingPairs = "--mix --with sliding,several,one_key";
 constexpr const char* kSlidingStops = "--mix --with sliding,stop_all,one_key";

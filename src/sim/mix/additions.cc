@@ -511,6 +511,25 @@ void add_low_rates(Story& story, Dice dice, Features& used) {
   }
 }
 
+void add_real_costs(Story& story, Dice dice, Features& used) {
+  if (story.front().fields.has("version") ||
+      (!dice.allowed.contains("excess") && !dice.chance(75))) {
+    return;
+  }
+  used.emplace("excess");
+  const auto frees = dice.pick<std::uint64_t>({0, 0, 30});
+  for (auto& [at_ms, verb, fields] : story) {
+    if (verb == "apply" && fields.text("limit") != kThrottle && !fields.has("charge") &&
+        !dice.chance(frees)) {
+      fields.set("excess", "");
+    } else if (verb == "ask" && fields.has("used") && !fields.has("id") && dice.chance(35)) {
+      fields.set("after", std::max<std::int64_t>(fields.number("after"), dice.pick({600, 3000})));
+      fields.set("renew", fields.number("renew", dice.pick({250, 1000})));
+      fields.set("so_far", dice.pick({0, 60, 100}));  // in percent of the final cost
+    }
+  }
+}
+
 void add_held_calls(Story& story, Dice dice, Features& used) {
   if (!dice.allowed.contains("held_calls") && !dice.chance(60)) {
     return;

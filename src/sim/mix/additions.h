@@ -29,6 +29,9 @@ void add_sliding_windows(Story& story, Dice dice, Features& used);
 // In a cluster of the newest version, some rates fall below 1 a second and still refill within 10
 // s. Their limits get and lose `keep_in_memory`.
 void add_low_rates(Story& story, Dice dice, Features& used);
+// In a cluster of the newest version, limits get and lose the default `overdraft`. Long calls are
+// renewed, also with their cost so far.
+void add_real_costs(Story& story, Dice dice, Features& used);
 // Many waiting calls come as batches, of which their client holds all but the first few.
 void add_held_calls(Story& story, Dice dice, Features& used);
 // Where a key has one owner, many requests also name the limit "j", which has keys.

@@ -642,9 +642,12 @@ void Clients::plan_settlement(const Call& call, const Part& part,
     ++stolen.user;
     settle_in_vain(stolen, settlement.machine);
   }
-  const std::int64_t every = id->is_slot() ? step.number("renew") : 0;
+  const std::int64_t every = id->is_slot() || step.has("so_far") ? step.number("renew") : 0;
   for (std::int64_t at = every; every > 0 && at < step.number("after"); at += every) {
-    later(static_cast<double>(at) / 1000, [this, settlement] { renew(settlement); });
+    const Tokens so_far =
+        settlement.request.actual->scaled(step.number("so_far") * at, 100 * step.number("after"));
+    later(static_cast<double>(at) / 1000,
+          [this, settlement, so_far] { renew(settlement, so_far); });
   }
   later(step.seconds("after"), [this, settlement, id]() mutable {
     settlement.request.id = *id;
@@ -723,10 +726,19 @@ void Clients::settle_in_vain(const node::ReservationId& id, std::int64_t machine
   });
 }
 
-void Clients::renew(Settlement renewal) {
+void Clients::renew(Settlement renewal, Tokens so_far) {
+  model::Key& key = stage_.keys.at(renewal.part.bucket);
+  if (so_far > Tokens{}) {
+    key.settle(renewal.part.request, renewal.request.actual->as_double());
+  }
   renewal.slot_name.clear();
-  renewal.request = {.id = renewal.request.id, .renews = true};
-  stage_.keys.at(renewal.part.bucket).renew(renewal.part.request);
+  renewal.request = {.id = renewal.request.id,
+                     .actual = so_far > Tokens{} ? std::optional(so_far) : std::nullopt,
+                     .renews = true};
+  key.prolong(renewal.part.request);
+  if (renewal.request.id.is_slot()) {
+    key.renew(renewal.part.request);
+  }
   send(std::move(renewal));
 }
 
@@ -763,6 +775,9 @@ void Clients::send(Settlement settlement) {
 
 void Clients::settled(const Settlement& settlement, const std::optional<node::SettleReply>& reply) {
   const Part& part = settlement.part;
+  if (settlement.request.renews && !settlement.request.id.is_slot()) {
+    return stage_.tell("a reservation of " + name_of(part.bucket) + " may be renewed");
+  }
   if (settlement.request.renews) {
     const bool is_told = reply && !stage_.conditions.restoring &&
                          (reply->verdict == node::SettleVerdict::kSettled ||

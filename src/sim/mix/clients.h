@@ -117,7 +117,8 @@ class Clients {
   void follow_up(const Call& call, const node::Decision& decision);
   // Sends a settlement that must free no slot and cost nothing. Nobody reads its reply.
   void settle_in_vain(const node::ReservationId& id, std::int64_t machine);
-  void renew(Settlement renewal);
+  // `so_far`: 0 if it tells no cost.
+  void renew(Settlement renewal, Tokens so_far);
   void settle(Settlement settlement);
   void send(Settlement settlement);
   void settled(const Settlement& settlement, const std::optional<node::SettleReply>& reply);

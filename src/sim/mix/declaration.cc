@@ -130,6 +130,7 @@ std::optional<LimitSpec> spec_of(const Fields& limit) {
   spec.sliding = limit.has("sliding");
   spec.shadow = limit.has("shadow");
   spec.charges = limit.has("charge");
+  spec.frees = !spec.charges && !limit.has("excess");
   spec.overage = Tokens::whole(limit.number("overage"));
   spec.count_all = limit.has("count_all");
   spec.regional = limit.has("regional");

@@ -112,6 +112,8 @@ constexpr std::array<Feature, 74> kFeatures{{
     {"sliding", 0},
     // see add_low_rates()
     {"low_rates", 0},
+    // see add_real_costs()
+    {"excess", 0},
 }};
 
 // Some faults need five or more features at once, which chance alone would seldom bring together.
@@ -528,6 +530,8 @@ Drawn draw(std::uint64_t seed, const DrawOptions& options) {
     drawn.story.front().fields.set("gates", "");
   }
   add_held_calls(drawn.story, {.rng = base::Prng(~seed ^ 3U), .allowed = options.wanted},
+                 drawn.features);
+  add_real_costs(drawn.story, {.rng = base::Prng(~seed ^ 6U), .allowed = options.wanted},
                  drawn.features);
   return drawn;
 }

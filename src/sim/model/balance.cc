@@ -327,7 +327,7 @@ void Balance::convert(const Terms& from, double in_flight) {
   lacks_ = std::min({spent_.least, lacks_ + raised, burst});
   if (terms_.quota) {
     spent_.least = lacks_;
-    debt_.most = shelved_ + (terms_.charges ? std::max(0.0, spent_.most - burst) : 0);
+    debt_.most = shelved_ + (terms_.owes ? std::max(0.0, spent_.most - burst) : 0);
   }
 }
 
@@ -412,7 +412,7 @@ void Balance::lose_owner(double unsure, double withheld, bool in_use) {
     omitted_ += part;
     omitted_before_ += part;
     may_lose(unsure + kAllowancePart * bucket_.burst);
-    debt_.most += terms_.charges ? unsure : 0;  // a charge in flight may be counted twice
+    debt_.most += terms_.owes ? unsure : 0;  // a charge in flight may be counted twice
     if (largest_quota_ > bucket_.burst || !terms_.has_bucket()) {
       may_omit(part, part);
     }

@@ -20,7 +20,7 @@ Billing Balance::billing(bool in_flight) const {
 
 void Balance::follow_bill() {
   if (const auto& limit = settings_.limit; limit && terms_.quota) {
-    takes_all_ = takes_all_ && terms_.charges && !limit->has("count_all") && parts_ == 0;
+    takes_all_ = takes_all_ && terms_.takes_excess && !limit->has("count_all") && parts_ == 0;
   }
 }
 

@@ -443,7 +443,7 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
     balance.count({outlook.may_be(Outlook::kAbsent) ? 0 : sure, cost}, outlook.first);
   });
   moved_.push_back({.at = conditions_->now, .spent = cost});
-  sliding_.add(cost, open.asked, sure > 0);
+  sliding_.add(cost, open.asked, sure > 0, id);
   has_place_ = is_steady;
   if (open.ask.reserves || outlook.slots.most > 0) {
     reserve(id, open, drawn, false, true);

@@ -34,6 +34,8 @@ struct Settlement {
 
 // The excess of a settlement is a request of its own.
 constexpr RequestId kExcess = RequestId{1} << 62U;
+// So is the estimate of a call that a renewal may have moved to a later window.
+constexpr RequestId kMoved = RequestId{1} << 61U;
 // In a calm cluster, a request acts at most so long after its client has heard the last of it.
 constexpr double kLingers = 1;
 
@@ -53,6 +55,8 @@ class Key {
   void give_up(RequestId id);
   // The reservation or slot of an admitted request is settled with this cost.
   void settle(RequestId id, double cost);
+  // It was settled with a cost of which a renewal tells a part before the end, or is just renewed.
+  void prolong(RequestId id);
   [[nodiscard]] std::string settled(RequestId id, const Settlement& reply);
   // In place of give_up(): the client reports what its undecided call has used.
   void report(RequestId id, double used);
@@ -132,7 +136,10 @@ class Key {
     bool lost = false;      // that owner may have lost it, and then it stays in the bill's error
     bool has_slot = false;  // which may be gone when it is settled
     bool traded = false;    // its settlement has met a change
-    double untold = 0;      // later reservations that may be open, although no client has their ids
+    bool renewed = false;
+    bool moves = false;  // its cost may count in a later window than its own
+    double window_ends = kEndless;
+    double untold = 0;  // later reservations that may be open, although no client has their ids
 
     [[nodiscard]] bool is_kept() const { return kept && billed && !lost; }
     [[nodiscard]] double unused() const { return std::max(0.0, cost - actual.value_or(cost)); }
@@ -177,7 +184,8 @@ class Key {
   // key_calls.cc
   void reserve(RequestId id, const Open& open, const Pots& drawn, bool is_free, bool is_counted);
   void follow_reservations(Balance& balance);
-  void settle_excess(RequestId id, const Reservation& one, const Settlement& reply);
+  [[nodiscard]] std::string settle_excess(RequestId id, const Reservation& one,
+                                          const Settlement& reply);
   [[nodiscard]] OpenUse open_use() const;
   void follow_open_use();
   // A call that was made in this era is counted or settled, under the key's present terms.

@@ -25,7 +25,8 @@ void Key::reserve(RequestId id, const Open& open, const Pots& drawn, bool is_fre
       .asked = open.asked,
       .kept = outlook.keeps_calls,
       .lost = may_be_lost,
-      .has_slot = outlook.slots.most > 0 || (is_free && outlook.slots.least > 0)};
+      .has_slot = outlook.slots.most > 0 || (is_free && outlook.slots.least > 0),
+      .window_ends = outlook.window_ends.least};
   const bool is_billed = outlook.burst.least > 0 && !changes &&
                          (one.cost > 0 || !outlook.may_be(Outlook::kLackRoom)) &&
                          (one.kept || !may_be_lost);
@@ -41,8 +42,24 @@ void Key::follow_reservations(Balance& balance) {
     reserved += one.cost;
   }
   for (auto& [id, one] : reservations_) {
-    one.due = one.due && terms.has_bucket() && !terms.sliding && branches_.is_certain() &&
-              balance.era() == one.first;
+    // Protocol 6.27: a renewal moves the call to the running window, and a bill that users may have
+    // exported stays as it is.
+    constexpr double kExportedAfter = 590;
+    const bool is_later =
+        conditions_->wall.most >= one.window_ends || balance.era().window != one.first.window;
+    if (is_later && one.window_ends != kEndless &&
+        (one.renewed || conditions_->wall.most >= one.window_ends + kExportedAfter)) {
+      one.moves = one.lost = true;
+      one.billed = nullptr;
+    }
+    if (one.moves && one.renewed && !open_.contains(id | kMoved)) {
+      open_[id | kMoved] = {.ask = {.cost = one.cost, .charge = true}, .asked = one.asked};
+      open_[id | kMoved].outlook.first = one.first;
+      branches_.each(
+          [&](Balance& any) { any.may_refund({one.cost, one.first, one.last, one.drawn}); });
+    }
+    one.due = one.due && !one.moves && terms.has_bucket() && !terms.sliding &&
+              branches_.is_certain() && balance.era() == one.first;
     one.billed = bills_alike(one.billed, balance.settings().limit) ? one.billed : nullptr;
     const double lack = one.due ? terms.burst - balance.left().most - conditions_->lag(terms) : 0;
     one.room =
@@ -161,6 +178,10 @@ void Key::settle(RequestId id, double cost) {
   }
   Reservation& one = found->second;
   slots_.may_end(id);
+  if (one.actual) {
+    return;  // a renewal has announced it
+  }
+  sliding_.may_refund(id, one.cost - cost);
   if (cost > one.cost) {
     ask(id | kExcess, {.cost = cost - one.cost, .charge = true});
   }
@@ -175,7 +196,14 @@ void Key::settle(RequestId id, double cost) {
   update();
 }
 
-void Key::settle_excess(RequestId id, const Reservation& one, const Settlement& reply) {
+void Key::prolong(RequestId id) {
+  if (const auto found = reservations_.find(id); found != reservations_.end()) {
+    found->second.renewed = true;
+  }
+  update();
+}
+
+std::string Key::settle_excess(RequestId id, const Reservation& one, const Settlement& reply) {
   Open& excess = open_.at(id);
   Outlook& outlook = excess.outlook;
   const double cost = excess.ask.cost;
@@ -188,19 +216,32 @@ void Key::settle_excess(RequestId id, const Reservation& one, const Settlement& 
   if (reply.verdict != Settlement::Verdict::kDone ||
       (may_be_kept ? !one.is_kept() : may_be_unheard)) {
     outlook.first = std::min(outlook.first, one.first);
-    return give_up(id);
+    give_up(id);
+    return {};
   }
+  // The rule of protocol 6.12: it takes what is left, and then the debt that the terms allow.
+  const bool is_due = outlook.takes_excess && outlook.is_surely_limited() && !one.free &&
+                      !one.priced && !one.moves && !outlook.may_be(Outlook::kTrouble) &&
+                      !outlook.may_be(Outlook::kChange) && !outlook.may_be(Outlook::kShadow) &&
+                      !outlook.may_be(Outlook::kLackRoom) && !outlook.may_be(Outlook::kHideLevel) &&
+                      outlook.burst.least > 0 && one.first == outlook.last;
+  const double due = is_due ? std::min(cost, outlook.left.least + outlook.debt) : 0;
+  const std::string wrong = cost - reply.overdraft < due - kRounding
+                                ? "at least " + to_text(due) + " of its excess were to be taken"
+                                : "";
   outlook.may |= one.free ? Outlook::kExempt : 0;
   const bool has_bucket = outlook.burst.most > 0 || outlook.may_be(Outlook::kBlocked);
   const Range taken = Range::of(has_bucket ? cost - reply.overdraft : 0);
   const Open done = open_.extract(id).mapped();
   if (one.is_kept()) {
-    return charge(done, taken, true, one.first, one.last);
+    charge(done, taken, true, one.first, one.last);
+    return wrong;
   }
   // Of a call that no owner keeps, only an excess that is not charged is billed in its
   // reservation's window.
   const bool is_charged = done.outlook.may_be(Outlook::kCharge) && reply.overdraft < cost;
   charge(done, taken, one.billed != nullptr, is_charged ? done.outlook.first : one.first);
+  return wrong;
 }
 
 std::string Key::settled(RequestId id, const Settlement& reply) {
@@ -213,8 +254,10 @@ std::string Key::settled(RequestId id, const Settlement& reply) {
   const Reservation& one = found.mapped();
   const bool is_done = reply.verdict == Verdict::kDone;
   settled_at_ = conditions_->now;
-  if (open_.contains(id | kExcess)) {
-    settle_excess(id | kExcess, one, reply);
+  const std::string untaken =
+      open_.contains(id | kExcess) ? settle_excess(id | kExcess, one, reply) : "";
+  if (open_.contains(id | kMoved)) {
+    give_up(id | kMoved);
   }
   if (!is_done && reply.verdict != Verdict::kDoneBefore) {
     // It may still arrive, so no answer tells the level for sure.
@@ -245,10 +288,10 @@ std::string Key::settled(RequestId id, const Settlement& reply) {
                        : one.due && !conditions_->troubled()
                            ? std::clamp(one.room - 1, 0.0, one.unused())
                            : 0;
-  const bool gets_none = (one.free && one.billed) || sliding_.has_held_since(one.asked);
-  const Range due{least, gets_none ? 0 : one.unused()};
+  const bool lowers_window = is_done && !one.free && sliding_.refunded(id, one.unused(), one.asked);
+  const Range due{lowers_window ? one.unused() : least, one.free && one.billed ? 0 : one.unused()};
   return !is_done || due.contains(reply.refunded)
-             ? ""
+             ? untaken
              : to_text(reply.refunded) + " were refunded, expected " + to_text(due);
 }
 

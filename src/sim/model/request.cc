@@ -156,7 +156,9 @@ void Outlook::add(const Balance& balance, Range level, const Ask& ask, double in
   }
   const Fields& limit = *balance.settings().limit;
   note(limit.has("shadow") ? kShadow : kEnforced, true);
-  note(kCharge, terms.charges);
+  note(kCharge, terms.charges || (terms.takes_excess && (ask.reserves || ask.charge)));
+  takes_excess = takes_excess && terms.takes_excess;
+  debt = std::min(debt, terms.depth() - terms.burst);
   note(kQueue, limit.has("max_waiting") && terms.state != Terms::State::kExempt);
   if (terms.state != Terms::State::kLimited) {
     // A node that has not heard of `in_flight` yet asks for no slot (protocol 9.1).

@@ -107,6 +107,8 @@ struct Outlook {
   double charged = 0;         // by other requests, which may have gone below zero
   bool counts_all = true;     // its limit has had `count_all` throughout
   bool keeps_calls = true;    // it has been a quota throughout
+  bool takes_excess = true;
+  double debt = kEndless;  // that its terms surely allow
   bool reaches_back = false;
   bool strict = true;       // throughout
   bool priced = false;      // it may have taken more than its cost

@@ -9,7 +9,9 @@
 namespace brigade::sim::model {
 namespace {
 
-constexpr double kLongest = 86'400;
+constexpr double kLongest = 31 * 86'400;
+// A window of more tokens rounds the times of its entries up by this part of its length.
+constexpr double kSteps = 512;
 // A backup rounds the end of an entry up by this part of the length.
 constexpr double kSavedStep = 1.0 / 128;
 constexpr double kWaitRounding = 0.002;
@@ -30,6 +32,7 @@ void Sliding::follow(const Balance& balance, bool is_certain) {
     doubt();
   }
   longest_ = std::max(longest_, length_);
+  largest_ = std::max(largest_, number_);
   most_resets_ = std::max(most_resets_, resets_);
   const bool is_full = terms.has_bucket() && balance.left().least >= terms.burst;
   bucket_refuses_ = !is_certain || (bucket_refuses_ && !is_full);
@@ -38,8 +41,8 @@ void Sliding::follow(const Balance& balance, bool is_certain) {
 Range Sliding::used(double at, double length, int resets) const {
   Range sum;
   for (const Entry& one : entries_) {
-    sum.add(one.is_sure && at < one.asked + length ? one.cost : 0,
-            one.resets >= resets && at <= one.latest + length / kSlowestClock ? one.cost : 0);
+    sum.add(one.is_sure && at < one.asked + length ? one.cost.least : 0,
+            one.resets >= resets && at <= one.latest + length / kSlowestClock ? one.cost.most : 0);
   }
   return sum;
 }
@@ -57,12 +60,30 @@ Range Sliding::left(const Balance& balance) const {
           std::min(room.most, bucket.most)};
 }
 
-void Sliding::add(double cost, double asked, bool is_sure) {
-  entries_.push_back({.cost = cost,
+void Sliding::add(double cost, double asked, bool is_sure, RequestId id) {
+  entries_.push_back({.id = id,
+                      .cost = Range::of(cost),
                       .asked = asked,
-                      .latest = conditions_->now,
+                      .latest = conditions_->now + (largest_ > kSteps ? longest_ / kSteps : 0),
                       .resets = most_resets_,
                       .is_sure = is_sure && has_held_since(asked)});
+}
+
+void Sliding::may_refund(RequestId id, double unused) {
+  if (const auto one = std::ranges::find(entries_, id, &Entry::id); one != entries_.end()) {
+    one->cost.add(-std::max(0.0, unused), 0);
+  }
+}
+
+bool Sliding::refunded(RequestId id, double unused, double asked) {
+  const auto one = std::ranges::find(entries_, id, &Entry::id);
+  // The last release refunds nothing, and a cap on memory may drop the reservation.
+  if (one == entries_.end() || !one->is_sure || conditions_->began_at_last_release ||
+      conditions_->memory_cap) {
+    return false;
+  }
+  one->cost.add(0, -unused);
+  return conditions_->now < asked + length_;
 }
 
 std::string Sliding::judge(const Ask& ask, const Outlook& outlook, const Told& told, double asked,

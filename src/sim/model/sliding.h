@@ -24,7 +24,11 @@ class Sliding {
 
   // ---- clients ----
   // A request from `asked` was admitted by now, or may have been.
-  void add(double cost, double asked, bool is_sure);
+  void add(double cost, double asked, bool is_sure, RequestId id = 0);
+  // The settlement of that request is sent, and is confirmed. The latter returns whether it has
+  // surely lowered an entry that was still open.
+  void may_refund(RequestId id, double unused);
+  bool refunded(RequestId id, double unused, double asked);
   // `alone`: nothing else was under way. An admission must have been added.
   [[nodiscard]] std::string judge(const Ask& ask, const Outlook& outlook, const Told& told,
                                   double asked, bool alone) const;
@@ -40,7 +44,8 @@ class Sliding {
 
  private:
   struct Entry {
-    double cost = 0;
+    RequestId id = 0;
+    Range cost;
     double asked = 0;
     double latest = 0;  // its answer, plus the time that has stood still since
     int resets = 0;     // that may have come before it
@@ -55,6 +60,7 @@ class Sliding {
   double number_ = 0;
   double length_ = 0;
   double longest_ = 0;
+  double largest_ = 0;
   int resets_ = 0;
   int most_resets_ = 0;
   double doubted_at_ = -kEndless;

@@ -25,7 +25,7 @@ struct Tables {
     rate.widen(limit.has("terms") ? Range::none() : Range::of(0));
     largest = std::max(largest, own.burst);
     several = several || tables.size() > 1 || own.grouped;
-    charges = charges || limit.has("charge");
+    charges = charges || limit.has("charge") || limit.has("excess");
     shared = shared || !limit.has("strict");
     for (const Terms& table : tables) {
       rate.widen(Range::of(table.rate));

@@ -55,6 +55,7 @@ Terms own_terms_of(const Fields& limit) {
               .quota = limit.has("window"),
               .sliding = limit.has("sliding"),
               .charges = limit.has("charge"),
+              .takes_excess = limit.has("charge") || limit.has("excess"),
               .priced = limit.has("adapt") && !limit.has("in_flight")};
   set_amounts(terms, Amounts(limit.text("terms")));
   return terms;
@@ -209,6 +210,9 @@ Terms terms_of(const Settings& settings, const std::string& key) {
   terms.own_terms = own_terms;
   terms.grouped = !terms.own_terms && !base.empty();
   terms.kind = kind_for(terms, limit, settings.shares_by_hand);
+  const bool is_logged = terms.kind == Terms::Kind::kSlow || terms.kind == Terms::Kind::kStrict;
+  terms.owes =
+      terms.charges || (terms.takes_excess && is_logged && !terms.priced && !limit.has("regional"));
   return terms;
 }
 
@@ -275,7 +279,7 @@ bool bills_alike(const std::shared_ptr<const Fields>& made,
                  const std::shared_ptr<const Fields>& now) {
   return made && now &&
          std::ranges::all_of(
-             std::array{"window", "per", "strict", "charge"},
+             std::array{"window", "per", "strict", "charge", "excess"},
              [&](const char* field) { return made->has(field) == now->has(field); });
 }
 

@@ -78,13 +78,15 @@ struct Terms {
   bool quota = false;
   bool sliding = false;  // no span of `burst / rate` has more than the burst
   bool charges = false;
-  bool priced = false;     // its rate adapts, so a request may take more than its cost
-  bool grouped = false;    // they come from a plan or a pattern
-  bool own_terms = false;  // they come from `keys` or an override
+  bool takes_excess = false;  // of a settlement, with `charges` or by default
+  bool owes = false;          // it may be in debt
+  bool priced = false;        // its rate adapts, so a request may take more than its cost
+  bool grouped = false;       // they come from a plan or a pattern
+  bool own_terms = false;     // they come from `keys` or an override
 
   [[nodiscard]] bool has_bucket() const { return state == State::kLimited && burst > 0; }
   // The most that a bucket can lack.
-  [[nodiscard]] double depth() const { return charges ? 2 * burst : burst; }
+  [[nodiscard]] double depth() const { return owes ? 2 * burst : burst; }
 };
 
 // The empty key stands for the one bucket of a limit without `per`.

@@ -70,13 +70,6 @@ struct LocalNames {
 // What the owner's decision about a report means to its client.
 [[nodiscard]] SettleVerdict verdict_of_report(const PendingDecision& pending,
                                               const Decision& decision);
-// Sets `uncharged_by` if the reply's overdraft is billed by this limit, and not charged.
-inline void note_uncharged(const ServedLimit* served, SettleReply& reply) {
-  if (served != nullptr && reply.overdraft > Tokens{} && served->config.spec.has_windows() &&
-      !served->config.spec.charges) {
-    reply.uncharged_by = served->config.spec.name;
-  }
-}
 
 // What the quotas of a proxy's check say of its earlier tries.
 struct EarlierTries {

@@ -160,6 +160,7 @@ bool QuotaOwner::decide_new(const Ask& ask, Instant now, DecisionReply& reply,
   const Tokens floor = policy.kept_from(take.priority, policy.burst);
   const bool fits = take.only_counts || next.fits(policy, age, take.cost, floor);
   reply.remaining = policy.blocked() ? Tokens{} : next.left(policy, age);
+  reply.extra = next.purse->extra(policy.overage);
   if (!fits && (!take.charge || take.cost == Tokens{})) {
     reply.retry_after = wait_for(table, policy, take.key, policy.needed(take.cost) + floor, now);
     const bool notices = !looks && key.bill(reservations_).notice_refusal(take.cost);
@@ -481,7 +482,9 @@ std::optional<Settled> QuotaOwner::settle(const Reservation& open, const Settlem
   const bucket::LimitSpec& policy = store_.policy_of(table.head.limit, key, made.key_text)->spec;
   const bucket::Counter before = counter(table, key);
   const Tokens actual = std::max(Tokens{}, request.actual);
-  std::optional<WaitedCall> call = made.settled ? std::nullopt : waited_call(table, key, made.call);
+  // A renewal that has counted a cost has also ended the record of a waiting call.
+  std::optional<WaitedCall> call =
+      made.settled || made.counted.period == 0 ? std::nullopt : waited_call(table, key, made.call);
   if (call && call->cost == Tokens{}) {
     call.reset();  // its request did not wait
   } else if (call && (call->number != made.call.number || call->end != CallEnd::By::kLapse)) {
@@ -494,9 +497,10 @@ std::optional<Settled> QuotaOwner::settle(const Reservation& open, const Settlem
   if (request.melted) {
     next.bill_advance(made.counted, made.reserved);
   }
-  const bool by_totals = made.call.number != 0 || request.melted;
-  Settled told = by_totals ? quota_key(table, policy, key, next)
-                                 .settle(reservations_, made.id, actual, request.settler)
+  const bool by_totals = made.call.number != 0 || request.melted || request.settler != 0;
+  QuotaKey dated = quota_key(table, policy, key, next);
+  dated.wall_ms = request.melted ? 0 : log_.windows().wall_ms(now);
+  Settled told = by_totals ? dated.settle(reservations_, made.id, actual, request.settler)
                            : reservations_.settle(made.id, actual, limit, next);
   if (next.group == 0 && next.used > before.used && made.reserved == Tokens{}) {
     next.group = CounterTables::group_of(policy.name);

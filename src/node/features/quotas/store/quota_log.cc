@@ -37,6 +37,7 @@ StrictLimits::Judged judge_counter(const StrictTake& take, const KeyEngine& foun
   const bucket::CounterAge& age = head.age_of(counter);
   StrictAnswer answer = answer_under(policy, take);
   answer.remaining = policy.blocked() ? Tokens{} : counter.left(policy, age);
+  answer.extra = counter.purse->extra(policy.overage);
   if (take.peek && take.call.number != 0 && strict.has_admitted(take.id)) {
     answer.applied = Applied::kDuplicate;
     answer.admitted = true;

@@ -34,7 +34,7 @@ void StrictCalls::change_counter(const LedgerId& id, std::string_view text, cons
       shard_.catalog.policy_of(id.limit, id.key, stored != nullptr ? stored->text.view() : text)
           ->spec;
   const ClusterVersion version = std::max(kCallsVersion, shard_.buckets.version());
-  change(QuotaKey{table->head, policy, id.key, counter, version, strict_.bug()});
+  change(QuotaKey{table->head, policy, id.key, counter, version, strict_.bug(), shard_.wall_ms});
   if (counter.group == 0 && (counter.used > used || (was_blank && !counter.is_blank()))) {
     counter.group = CounterTables::group_of(policy.name);
   }
@@ -51,7 +51,7 @@ std::optional<StrictIdRecord> StrictCalls::find(const KeyHash& id) const {
   return StrictIdRecord{.id = id,
                         .remaining = open->remaining,
                         .call = open->call.number,
-                        .cost = open->reserved,
+                        .cost = open->held(),
                         .told = open->told};
 }
 
@@ -122,10 +122,14 @@ void StrictCalls::make_room() {
     StrictIdRecord call{.id = id, .applied = shard_.now, .remaining = one->remaining};
     if (one->call.number != 0) {
       call.call = one->call.number;
-      call.cost = one->reserved;
-      call.end = {.by = By::kLapse, .used = one->reserved};
+      call.cost = one->held();
+      call.end = {.by = By::kLapse, .used = one->held()};
+    } else if (shard_.buckets.version() >= kRealCostVersion) {
+      call.cost = one->held();
+      const CallEnd ended{.by = By::kSettlement, .used = one->actual, .settler = one->settler};
+      call.end = one->settled ? ended : CallEnd();
     }
-    if (one->reserved > Tokens{}) {
+    if (one->held() > Tokens{} || one->settler != 0) {
       strict_.put(call);
     }
     strict_.reservations().forget(id);
@@ -146,7 +150,7 @@ Settled StrictCalls::finish(const KeyHash& id, CallEnd end) {
                       .remaining = open.remaining,
                       .overdraft = told.overdraft,
                       .call = open.call.number,
-                      .cost = open.reserved,
+                      .cost = open.held(),
                       .end = end};
   call.end.refunded = told.refunded;
   if (end.by == By::kNobody) {  // a report may yet correct it
@@ -198,7 +202,7 @@ Settled QuotaLog::settled_before(const StrictIdRecord& call, const CallName& nam
   const bool agrees = call.end.by == By::kSettlement &&
                       is_of_repeat(call.end.settler) != is_of_repeat(settler) &&
                       call.end.used == actual;
-  if (call.call != name.number || (call.end.settler != settler && !agrees)) {
+  if ((call.call != name.number && call.call != 0) || (call.end.settler != settler && !agrees)) {
     return {.conflict = true};
   }
   COVERED("a settlement is repeated");

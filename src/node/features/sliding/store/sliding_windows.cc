@@ -13,6 +13,9 @@ namespace {
 constexpr std::size_t kEntriesSwept = 2048;
 // The heap of ends is made anew when it has twice as many as there are keys, and so many more.
 constexpr std::size_t kOutdatedEnds = 1024;
+// A new key of a full limit looks for room among so many of its keys, and so many of all limits.
+constexpr std::size_t kKeysJudged = 8;
+constexpr std::size_t kKeysLookedAt = 1024;
 // A backup has so many entries of a key at most, so that a key fits into one page.
 constexpr std::int64_t kSavedEntries = 128;
 
@@ -98,20 +101,41 @@ void SlidingWindows::add(const LedgerId& id, const bucket::SlidingLog::Entry& en
   }
 }
 
-void SlidingWindows::withdraw(const KeyHash& key, ShardTime at, Tokens cost) {
+Tokens SlidingWindows::withdraw(const KeyHash& key, ShardTime at, Tokens cost) {
   Key* const found = keys_.find(key);
-  if (found == nullptr) {
-    return;
+  const std::size_t position = found != nullptr ? found->log.find(at) : 0;
+  if (found == nullptr || position == found->log.size()) {
+    return {};
   }
-  edit(key, *found, [&](bucket::SlidingLog& log) {
-    if (const std::size_t position = log.find(at); position < log.size()) {
-      WindowEntry record = record_of(key, *found, position);
-      const Tokens back = std::min(cost, record.cost);
-      log.lower(position, back);
-      record.cost -= back;
-      record.cost > Tokens{} ? writes_.touch(record) : writes_.drop(record);
+  WindowEntry record = record_of(key, *found, position);
+  const Tokens back = std::min(cost, record.cost);
+  edit(key, *found, [&](bucket::SlidingLog& log) { log.lower(position, back); });
+  record.cost -= back;
+  record.cost > Tokens{} ? writes_.touch(record) : writes_.drop(record);
+  return back;
+}
+
+std::optional<SlidingWindows::Leaving> SlidingWindows::first_to_leave(
+    const LedgerId& from, const std::function<Duration(const KeyHash&)>& longest) const {
+  std::optional<Leaving> first;
+  std::size_t looked_at = 0;
+  std::size_t judged = 0;
+  const auto has_enough = [&] { return judged >= kKeysJudged || looked_at >= kKeysLookedAt; };
+  const auto judge = [&](const KeyHash& hash, const Key& key) {
+    ++looked_at;
+    if (*key.limit == from.limit) {
+      ++judged;
+      const bucket::SlidingLog::Entry last = key.log[key.log.size() - 1];
+      const ShardTime at = last.at + std::min(last.length, longest(hash));
+      first = first && first->at <= at ? first : Leaving{.key = hash, .at = at};
     }
-  });
+    return !has_enough();
+  };
+  keys_.walk(from.key, judge);
+  if (!has_enough()) {
+    keys_.walk({}, judge);
+  }
+  return first;
 }
 
 void SlidingWindows::drop_oldest(const KeyHash& hash, Key& key) {

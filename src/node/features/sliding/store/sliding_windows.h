@@ -8,8 +8,8 @@
 // is a strict one, and each admission becomes an *entry* when the log applies it.
 //
 // The limit keeps its strict bucket, and a request needs room in both. Traffic that keeps to the
-// window never empties that bucket. It matters only when the terms change: it keeps spent tokens
-// spent, between bucket and window too, so entries never move or convert.
+// window never empties that bucket. It carries a debt, and when the terms change it keeps spent
+// tokens spent, between bucket and window too, so entries never move or convert.
 //
 // For example, with `3/m`, a key is admitted at 0, 10 and 20 s. At 30 s it is told to wait 30 s,
 // although its bucket has a token. At 60 s the first entry ends, and one more request is admitted.
@@ -19,13 +19,13 @@
 //   ended  The window has passed, in shard time. A sweep deletes it.
 //   gone   Its key was reset, or its request came to nothing, as when another limit refused it.
 //
-// Invariant: a take is admitted only if it fits beside the open entries of its key. A client's
-// settlement changes no entry.
+// Invariant: a take is admitted only if it fits beside the open entries of its key. A refund lowers
+// only the entry of its own admission, and an excess is a new entry.
 //
 // Other files: bucket/sliding_log.h has one key's entries, and the rules for declaring a window.
 //
 // The core: StrictLimits (store/strict_limits.cc) calls log_of() and has_room() in judge(), add()
-// in charge(), and withdraw() for a request that is called off. TokenStore::advance calls sweep().
+// in charge(), and withdraw() for a refund. TokenStore::advance calls sweep().
 //
 // Threads: single-threaded (owner: StrictLimits). Limits: `max_keys` and kEntriesMax for each
 // limit.
@@ -36,6 +36,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -61,8 +62,16 @@ class SlidingWindows {
   [[nodiscard]] const bucket::SlidingLog& log_of(const KeyHash& key) const;
   [[nodiscard]] bool has_room(const LedgerId& id, std::size_t max_keys) const;
   void add(const LedgerId& id, const bucket::SlidingLog::Entry& entry);
-  // Takes back what was added at that time, unless it is gone already.
-  void withdraw(const KeyHash& key, ShardTime at, Tokens cost);
+  // Takes back what was added at that time, unless it is gone already. Returns how much that was.
+  Tokens withdraw(const KeyHash& key, ShardTime at, Tokens cost);
+  struct Leaving {
+    KeyHash key;
+    ShardTime at;
+  };
+  // Of a few keys of the limit behind `from`, the one whose last entry ends first, if no window is
+  // longer than `longest` says.
+  [[nodiscard]] std::optional<Leaving> first_to_leave(
+      const LedgerId& from, const std::function<Duration(const KeyHash&)>& longest) const;
   void reset(const KeyHash& key);
   // Deletes some of the entries that have ended.
   void sweep(ShardTime now);

@@ -232,11 +232,13 @@ void SlotClient::ask(Settlement& settlement, Instant now) {
         request.shard,
         LastMarksRequest{.shard = request.shard, .ticket = request.ticket, .boot = held_.boot()});
   } else if (settlement.act != Act::kSettle) {
-    node_.outbox.send_to_leader(request.shard,
-                                SlotRenewRequest{.shard = request.shard,
-                                                 .ticket = request.ticket,
-                                                 .id = request.id,
-                                                 .disowns = settlement.act == Act::kRenewOrphan});
+    node_.outbox.send_to_leader(
+        request.shard,
+        SlotRenewRequest{.shard = request.shard,
+                         .ticket = request.ticket,
+                         .id = request.id,
+                         .disowns = settlement.act == Act::kRenewOrphan,
+                         .cost = request.all_used ? std::nullopt : std::optional(request.actual)});
   } else {
     node_.outbox.send_to_leader(request.shard, request);
   }
@@ -276,9 +278,8 @@ void SlotClient::finish(const Settlement& settlement, const SlotSettleReply& rep
   if (served != nullptr) {
     served->admitted -= std::min(served->admitted, told.refunded);
   }
-  note_uncharged(served, told);
   if (served != nullptr && told.overdraft > Tokens{} &&
-      needs_charge(reply.excess, served->config.spec.charges)) {
+      needs_charge(reply.excess, served->config.spec.takes_excess())) {
     charge_({.request = {.shard = settlement.request.shard,
                          .ledger = ledger,
                          .key_text = reply.key_text},

@@ -266,11 +266,13 @@ void SlotServer::end_slots(NodeId from, const SlotSettleRequest& request,
     const Slot slot =
         owner_.settle(id, first ? request.outcome : bucket::Outcome::kIgnore, now.slow);
     const auto actual = first && !request.all_used ? std::optional(request.actual) : std::nullopt;
+    const Reservation* const tokens = buckets_.reservations().find(id);
+    const Tokens held = tokens != nullptr ? std::max(slot.cost, tokens->held()) : slot.cost;
     const Settled settled = refund(id, actual, now);
     reply.reply.refunded += settled.refunded;
     if (actual && spec != nullptr && spec->has_tokens()) {
-      reply.reply.overdraft = std::max(Tokens{}, *actual - slot.cost);
-      // A slot without a cost has no reservation, and a renewed one may outlast it.
+      reply.reply.overdraft = std::max(Tokens{}, *actual - held);
+      // A slot without a cost has no reservation, and a slot may outlast its reservation.
       const bool is_unreserved =
           slot.cost == Tokens{} || now.slow - slot.since >= Reservations::kWindow;
       const bool is_unbilled = is_unreserved && settled.excess != Excess::kBilled &&
@@ -292,12 +294,11 @@ void SlotServer::settle_late(const SlotSettleRequest& request, SlotSettleReply& 
     reply.reply.verdict = SettleVerdict::kConflict;
   } else if (tokens != nullptr) {
     COVERED("a slot is settled after its hold, and its tokens still count");
-    const Tokens actual = request.all_used ? tokens->reserved : request.actual;
+    const Tokens actual = request.all_used ? tokens->held() : request.actual;
     reply.ledger = {.limit = std::string(TableId(tokens->bucket.limit).limit()),
                     .key = tokens->bucket.key};
     reply.key_text = key_text_of(reply.ledger);
-    reply.reply = {.verdict = SettleVerdict::kSettled,
-                   .overdraft = std::max(Tokens{}, actual - tokens->reserved)};
+    reply.reply = {.verdict = SettleVerdict::kSettled, .overdraft = tokens->excess(actual)};
     const Settled settled = refund(request.id, actual, now);
     reply.reply.refunded = settled.refunded;
     reply.excess = settled.excess;
@@ -308,7 +309,7 @@ void SlotServer::settle_late(const SlotSettleRequest& request, SlotSettleReply& 
 std::string SlotServer::key_text_of(const LedgerId& ledger) const {
   const bucket::LimitSpec* spec = owner_.spec_of(ledger);
   const auto pool = owner_.pools().find(ledger.key);
-  const bool may_charge = spec != nullptr && (spec->charges || spec->has_windows());
+  const bool may_charge = spec != nullptr && (spec->takes_excess() || spec->has_windows());
   return may_charge && pool != owner_.pools().end() ? pool->second.key_text() : std::string();
 }
 
@@ -316,7 +317,7 @@ Settled SlotServer::refund(const KeyHash& id, std::optional<Tokens> actual, Inst
   const Reservation* const made = buckets_.reservations().find(id);
   if (!actual || made == nullptr) {
     if (made != nullptr && made->call.number != 0) {
-      buckets_.settle({.id = id, .actual = made->reserved}, now);  // its cost is open until then
+      buckets_.settle({.id = id, .actual = made->held()}, now);  // its cost is open until then
     }
     buckets_.close(id);
     return {};

@@ -96,6 +96,8 @@ class SlotServer {
   [[nodiscard]] const SlotOwner& owner() const { return owner_; }
   [[nodiscard]] SlotOwner& owner() { return owner_; }
   [[nodiscard]] SlotControllers& controllers() { return owner_.controllers(); }
+  // What is needed to charge an excess.
+  [[nodiscard]] std::string key_text_of(const LedgerId& ledger) const;
 
  private:
   [[nodiscard]] const SlotPool* pool_of(const KeyHash& key) const {
@@ -114,8 +116,6 @@ class SlotServer {
   // The same for a slot that has ended already, of which only the reservation may be left.
   void settle_late(const SlotSettleRequest& request, SlotSettleReply& reply, Instant now);
   [[nodiscard]] Settled refund(const KeyHash& id, std::optional<Tokens> actual, Instant now);
-  // What the holder needs to charge an overdraft.
-  [[nodiscard]] std::string key_text_of(const LedgerId& ledger) const;
   [[nodiscard]] bool is_changing(const KeyHash& id, Instant now) const;
 
   const LeaderContext& context_;
