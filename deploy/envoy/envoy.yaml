@@ -21,6 +21,8 @@ static_resources:
                             rate_limits:
                               - actions: [{generic_key: {descriptor_key: route, descriptor_value: all}}]
                               - actions: [{request_headers: {header_name: x-customer, descriptor_key: client}}]
+                          # The filter adds its headers beside those that the service sends.
+                          response_headers_to_remove: [x-ratelimit-limit, x-ratelimit-remaining, x-ratelimit-reset]
                 http_filters:
                   - name: envoy.filters.http.ratelimit
                     typed_config:

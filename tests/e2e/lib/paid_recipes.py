@@ -43,6 +43,7 @@ class PaidService(http.server.ThreadingHTTPServer):
         self.customers = {f"sk_{name}": name for name in customers}
         self.served: list[str] = []
         self.told: set[str | None] = set()  # in X-Customer
+        self.more_headers: dict[str, str] = {}
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def ledger(self) -> collections.Counter[str]:
@@ -63,6 +64,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.send_response(200 if customer else 401)
         self.send_header("X-Customer", customer)
         self.send_header("X-Tokens", "1")
+        for name, value in self.server.more_headers.items():
+            self.send_header(name, value)
         self.send_header("Content-Length", "4")
         self.end_headers()
         self.wfile.write(b"paid")
