@@ -1442,8 +1442,8 @@ components:
     checkHeaders:
       name: headers
       in: query
-      description: Adds `X-RateLimit-Limit`, `-Remaining` and `-Reset`, for the limit that refuses or has the fewest tokens left.
-      schema: {type: string, enum: [x-ratelimit]}
+      description: Adds `X-RateLimit-Limit`, `-Remaining` and `-Reset`, for the limit that refuses or has the fewest tokens left. With `unix`, `-Reset` is a Unix time.
+      schema: {type: string, enum: [x-ratelimit, unix]}
     undecided:
       name: undecided
       in: query
@@ -1458,13 +1458,13 @@ components:
       description: For each limit, the burst (`q`) and the seconds that an empty bucket takes to fill (`w`).
       schema: {type: string, example: '"web";q=5;w=300'}
     X-RateLimit-Limit:
-      description: With `headers=x-ratelimit`, the burst of the limit that refuses or has the fewest tokens left.
+      description: With the option `headers`, the burst of the limit that refuses or has the fewest tokens left.
       schema: {type: integer, minimum: 0}
     X-RateLimit-Remaining:
       description: The tokens that this limit has left.
       schema: {type: integer, minimum: 0}
     X-RateLimit-Reset:
-      description: The seconds until its next token or window, or `Retry-After` if it refuses.
+      description: The seconds until its next token or window, or `Retry-After` if it refuses. With `headers=unix`, the Unix time in seconds at which they end.
       schema: {type: integer, minimum: 0}
     Retry-After:
       description: Seconds to wait before a retry. Absent if no wait would help.

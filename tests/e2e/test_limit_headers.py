@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from lib.nodes import HOST, PATIENCE, Node, ask, cluster, until
+from lib.nodes import HOST, PATIENCE, Node, ask, cluster, until, wall_time
 
 LIMITS = """limits:
   - {name: pace, per: key, rate: 1/h, burst: 1}
@@ -88,6 +88,14 @@ def test_a_refused_check_shows_the_longest_wait(node: Node) -> None:
     checked(node, "slow&key=several&cost=7")
     told, headers = checked(node, "slow&key=several&cost=7&headers=x-ratelimit")
     assert told == [10, 3, int(headers["Retry-After"])] and told[2] > 3 * 86_400
+
+
+def test_reset_can_be_a_unix_time(node: Node) -> None:
+    for refused in (False, True):
+        before = wall_time()
+        told, headers = checked(node, "pace&key=unix&headers=unix")
+        wait = int(headers["Retry-After"] if refused else headers["RateLimit"].rpartition("t=")[2])
+        assert told[:2] == [1, 0] and before - 0.001 <= told[2] - wait <= wall_time() + 1
 
 
 def test_a_check_names_the_headers_that_it_knows(node: Node) -> None:

@@ -73,8 +73,9 @@ bool read_check_option(std::string_view name, std::string_view value, CheckOptio
     options.statuses.undecided = value == "503" ? 503 : 200;
     return true;
   }
-  if (name == "headers" && value == "x-ratelimit") {
+  if (name == "headers" && (value == "x-ratelimit" || value == "unix")) {
     options.statuses.x_ratelimit = true;
+    options.statuses.unix_reset = value == "unix";
     return true;
   }
   if (name == "remote" && (value == "true" || value == "false")) {
@@ -153,7 +154,7 @@ std::optional<std::string> CheckOptions::read(const CheckAddress& address, bool 
     if (!(done ? read_done_option : read_check_option)(name, value, *this) && !wrong) {
       wrong = std::string("expected by=HEADER[,HEADER...] or key=KEY, ") +
               (done ? "id=ID, status=CODE, outcome=ok|overload|ignore, seconds=SECONDS"
-                    : "cost=TOKENS, refuse=403, undecided=503, id=ID, headers=x-ratelimit") +
+                    : "cost=TOKENS, refuse=403, undecided=503, id=ID, headers=x-ratelimit|unix") +
               ", proxies=COUNT|RANGES, ipv4_prefix=BITS, ipv6_prefix=BITS, remote=true, and only "
               "in the path priority=CLASS, route=NAME; got '" +
               std::string(option) + "'";

@@ -38,6 +38,7 @@ struct CheckStatuses {
   int refused = 429;
   int undecided = 200;
   bool x_ratelimit = false;  // a decision has the X-RateLimit headers too
+  bool unix_reset = false;   // and X-RateLimit-Reset is a Unix time
 };
 
 struct CheckOptions {

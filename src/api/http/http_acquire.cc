@@ -214,14 +214,16 @@ base::Result<AcquireBody> read_acquire(std::string_view body) {
 }
 
 void add_limit_headers(HttpResponse& response, std::span<const std::string> limits,
-                       const Decision& decision, const DecisionService* service, bool x_ratelimit) {
+                       const Decision& decision, const DecisionService* service, bool x_ratelimit,
+                       std::int64_t reset_from_s) {
   if (LimitHeaders told = limit_headers(limits, decision, service); !told.policy.empty()) {
     response.headers.emplace_back("RateLimit-Policy", std::move(told.policy));
     response.headers.emplace_back("RateLimit", std::move(told.state));
     if (const auto& shown = told.tightest; x_ratelimit && shown) {
       response.headers.emplace_back("X-RateLimit-Limit", std::to_string(shown->burst));
       response.headers.emplace_back("X-RateLimit-Remaining", std::to_string(shown->remaining));
-      response.headers.emplace_back("X-RateLimit-Reset", std::to_string(shown->reset_s));
+      response.headers.emplace_back("X-RateLimit-Reset",
+                                    std::to_string(reset_from_s + shown->reset_s));
     }
   }
   if (const Retry retry = retry_of(decision); decision.refused() && !retry.never) {

@@ -54,9 +54,10 @@ struct DecisionError {
 std::optional<DecisionError> decision_error(std::span<const std::string> limits,
                                             const node::Decision& decision);
 // RateLimit, RateLimit-Policy and Retry-After, and perhaps the three X-RateLimit headers.
+// X-RateLimit-Reset counts on from `reset_from_s`.
 void add_limit_headers(HttpResponse& response, std::span<const std::string> limits,
                        const node::Decision& decision, const DecisionService* service,
-                       bool x_ratelimit = false);
+                       bool x_ratelimit = false, std::int64_t reset_from_s = 0);
 // Brigade-Limit and Brigade-Reason: which limit refused, and why. Nothing if none did.
 void add_refusal_headers(HttpResponse& response, std::span<const std::string> limits,
                          const node::Decision& decision);

@@ -299,7 +299,8 @@ bool name_requests(const CheckRequest& check, const DecisionService& service,
 }
 
 HttpResponse check_response(std::span<const std::string> limits, const node::Decision& decision,
-                            CheckStatuses statuses, const DecisionService* service) {
+                            CheckStatuses statuses, const DecisionService* service,
+                            std::int64_t wall_ms) {
   HttpResponse response{.content_type = ""};
   if (!decision.admitted()) {
     // A proxy that asks for 403 can take no 503 either. It has Brigade-Reason to go by.
@@ -315,7 +316,9 @@ HttpResponse check_response(std::span<const std::string> limits, const node::Dec
       (in_shadow(decision) || std::any_of(decision.each.begin(), decision.each.end(), in_shadow))) {
     response.headers.emplace_back("Brigade-Decision", "shadow");
   }
-  add_limit_headers(response, limits, decision, service, statuses.x_ratelimit);
+  // The time is rounded up, so that a client that waits until then is not early.
+  add_limit_headers(response, limits, decision, service, statuses.x_ratelimit,
+                    statuses.unix_reset ? (wall_ms + 999) / 1000 : 0);
   add_refusal_headers(response, limits, decision);
   return response;
 }

@@ -76,9 +76,10 @@ std::string_view class_in(const std::string& limit, const CheckOptions& options,
 bool name_requests(const CheckRequest& check, const DecisionService& service,
                    std::span<node::AcquireRequest> requests, std::vector<std::string>& names);
 
-// Requires: `decision` is one, admitted or refused.
+// Requires: `decision` is one, admitted or refused. `wall_ms` is needed only for `unix_reset`.
 HttpResponse check_response(std::span<const std::string> limits, const node::Decision& decision,
-                            CheckStatuses statuses, const DecisionService* service = nullptr);
+                            CheckStatuses statuses, const DecisionService* service = nullptr,
+                            std::int64_t wall_ms = 0);
 // Marks the response to a check that some limit was left out of.
 HttpResponse partial_response(HttpResponse decided, const CheckRequest& check);
 // `why` is told only where the proxy keeps it from its visitor.

@@ -306,7 +306,7 @@ void HttpSession::run_check(std::string_view client, Answer answer) {
       return;
     }
     if (is_refusal(*decision)) {
-      answer(check_response({&part.limit, 1}, *decision, statuses, &service_));
+      answer(check_response({&part.limit, 1}, *decision, statuses, &service_, wall_clock_()));
       return;
     }
   }
@@ -413,7 +413,8 @@ HttpResponse HttpSession::checked(const std::vector<std::string>& limits,
     service_.undecided(client, error->message);
     return undecided_response(statuses.undecided, error->message);
   }
-  HttpResponse response = check_response(limits, decision, statuses, &service_);
+  HttpResponse response = check_response(limits, decision, statuses, &service_,
+                                         statuses.unix_reset ? wall_clock_() : 0);
   if (check_.left_out.empty()) {
     return response;
   }
