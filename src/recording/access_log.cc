@@ -288,6 +288,23 @@ class AccessLine {
   std::vector<Field>& fields_;
 };
 
+// How many of the first words are a date as `date` and JavaScript write it, or 0. No shorter part
+// of such a date is a date with a time, so it cannot be joined word by word.
+std::size_t words_of_named_date(std::span<const std::string_view> words) {
+  constexpr std::size_t kFewest = 5;  // Fri Dec 25 21:00:00 2026
+  constexpr std::size_t kMost = 11;   // with a zone such as (Central European Standard Time)
+  if (words.size() < kFewest || words[0].size() != 3 ||
+      !(is_time_of_day(words[3]) || is_time_of_day(words[4]))) {
+    return 0;
+  }
+  for (std::size_t count = std::min(words.size(), kMost); count >= kFewest; --count) {
+    if (parse_date(std::string_view(words[0].begin(), words[count - 1].end()))) {
+      return count;
+    }
+  }
+  return 0;
+}
+
 }  // namespace
 
 bool add_access_fields(std::string_view line, bool details, std::vector<Field>& fields) {
@@ -304,7 +321,9 @@ bool add_access_fields(std::string_view line, bool details, std::vector<Field>& 
     const std::string_view before = line.substr(0, open);
     // An error message may quote a request that has a time in it.
     const bool is_quoted = std::count(before.begin(), before.end(), '"') % 2 == 1;
-    if (!is_quoted && parse_date(time) &&
+    // Apache's error log has the year last, and no access log of these formats does.
+    const auto date = parse_date(time);
+    if (!is_quoted && date && !date->has_year_last &&
         AccessLine(before, line.substr(close + 1), details, fields).add_fields(time)) {
       fields.push_back({.name = "time", .value = std::string(time)});
       return true;
@@ -322,6 +341,10 @@ void add_word_fields(std::string_view line, std::vector<Field>& fields) {
     if (equals != kNowhere && equals > 0 && words[i][equals] == '=') {
       fields.push_back({.name = word.substr(0, equals),
                         .value = std::string(unwrapped(words[i].substr(equals + 1)))});
+    }
+    if (const std::size_t count = words_of_named_date(std::span(words).subspan(i)); count > 0) {
+      word.assign(words[i].begin(), words[i + count - 1].end());
+      i += count - 1;
     }
     // The time of day, AM or PM, and the zone.
     while (i + 1 < words.size() && parse_date(word + " " + std::string(words[i + 1])) &&

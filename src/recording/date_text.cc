@@ -28,13 +28,18 @@ class DateScanner {
     if (name(kDayNames) != 0) {
       skip_any(", ");
     }
-    const std::chrono::year_month_day day = date(order);
+    std::chrono::year_month_day day = date(order);
     base::Duration time{0};
     result_.resolution = std::chrono::days(1);
     if (!rest_.empty()) {
-      valid_ = skip_any("Tt:_, @") && valid_;
+      valid_ = (result_.has_year_last || skip_any("Tt:_, @")) && valid_;
       time = time_of_day();
       time -= zone();
+    }
+    if (result_.has_year_last) {
+      // `date` names the local zone, as in CET, which then counts as no zone.
+      skip_any(" ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+      day = std::chrono::year(number(4, 4)) / day.month() / day.day();
     }
     const int year = static_cast<int>(day.year());
     if (!valid_ || !rest_.empty() || !day.ok() || year < 1900 || year > 2250) {
@@ -101,6 +106,7 @@ class DateScanner {
     int year = 0;
     int month = name(kMonthNames);
     int day = 0;
+    bool names_month = true;
     if (month != 0) {
       date_separator();
       day = number(1, 2);
@@ -122,6 +128,7 @@ class DateScanner {
       const bool has_slashes = rest_.starts_with('/') || rest_.starts_with('-');
       date_separator();
       if (month = name(kMonthNames); month == 0) {
+        names_month = false;
         month = number(1, 2);
         valid_ = valid_ && (has_dots || has_slashes);
         result_.needs_order = has_slashes;
@@ -132,7 +139,8 @@ class DateScanner {
       }
     }
     date_separator();
-    return std::chrono::year(number(4, 4)) / month / day;
+    result_.has_year_last = names_month && is_time_of_day(rest_);
+    return std::chrono::year(result_.has_year_last ? 0 : number(4, 4)) / month / day;
   }
 
   base::Duration time_of_day() {
@@ -174,6 +182,9 @@ class DateScanner {
     valid_ = valid_ && hours <= 23 && minutes <= 59;
     if (skip(" ")) {
       skip_any("ABCDEFGHIJKLMNOPQRSTUVWXYZ");  // Go writes "+0100 CET"
+    }
+    if (rest_.starts_with('(') && rest_.find(')') == rest_.size() - 1) {
+      rest_ = {};  // JavaScript writes "GMT+0100 (Central European Standard Time)"
     }
     return std::chrono::minutes((hours * 60 + minutes) * (behind ? -1 : 1));
   }

@@ -118,7 +118,9 @@ base::Result<Traffic> read_traffic(const Flags& flags, const std::vector<Candida
   std::optional<Duration> start;
   if (!flags.start.empty()) {
     const auto date = recording::parse_date(flags.start);
-    if (!date || date->needs_order || date->since_epoch < Duration::zero()) {
+    // The output of `date` may name a zone, such as CET, that is not read.
+    if (!date || date->needs_order || (date->has_year_last && !date->has_zone) ||
+        date->since_epoch < Duration::zero()) {
       return base::Error{
           "--start: " +
           base::expected_error("a date such as 2026-12-25T21:00:00Z", flags.start).message};
