@@ -37,7 +37,8 @@ void add_read_flags(CLI::App& command, recording::Content content,
   add_field("--time-field", options.time_field, "the time");
   if (content == recording::Content::kTrace) {
     add_field("--key-field", options.key_field, "the key");
-    add_field("--cost-field", options.amount_field, "the cost");
+    add_field("--cost-field", options.amount_field,
+              "the cost; A+B adds two, and none makes each request cost 1");
   } else {
     add_field("--value-field", options.amount_field, "the value");
   }

@@ -3,6 +3,7 @@ brigade_room(recording
     access_log.cc
     altered_keys.cc
     client_keys.cc
+    cost_choice.cc
     csv_row.cc
     date_text.cc
     field_choice.cc

@@ -4,10 +4,12 @@
 #include <array>
 #include <charconv>
 #include <chrono>
+#include <ranges>
 #include <utility>
 
 #include "base/printable.h"
 #include "base/value_text.h"
+#include "recording/cost_choice.h"
 #include "recording/number_text.h"
 
 namespace brigade::recording {
@@ -72,14 +74,6 @@ std::pair<std::string_view, std::string_view> split_unit(std::string_view name) 
   return {name, {}};
 }
 
-std::string letters_of(std::string_view name) {
-  std::string letters = base::ascii_lower(name);
-  std::erase_if(letters, [](char c) {
-    return static_cast<unsigned char>(c) < 0x80 && !is_digit(c) && (c < 'a' || c > 'z');
-  });
-  return letters;
-}
-
 // The rank of a name for a client's address. It is worse for each request's object around it.
 std::optional<std::size_t> address_rank(std::string_view name) {
   for (std::size_t depth = 0;; ++depth) {
@@ -126,8 +120,9 @@ std::optional<std::size_t> FieldChooser::rank(Role role, const Field& field) con
     const bool is_wanted = !options_.priorities.empty() && stem == "priority";
     return is_wanted ? std::optional<std::size_t>(0) : std::nullopt;
   }
+  // This only helps to find a table's header. guess_cost chooses the cost.
   if (role == Role::kAmount) {
-    return place_among(std::to_array<std::string_view>({"cost", "tokens"}), stem);
+    return may_be_cost(field.name) ? std::optional<std::size_t>(0) : std::nullopt;
   }
   if (stem == "key") {
     return 0;
@@ -148,6 +143,33 @@ std::optional<Match> FieldChooser::find(Role role, std::span<const Field> fields
     }
   }
   return best;
+}
+
+base::Result<std::vector<std::size_t>> FieldChooser::named_amounts(std::span<const Field> fields,
+                                                                   std::size_t positions) const {
+  const std::string& whole = options_.amount_field;
+  // A column may be called "Input + Output".
+  const bool is_one =
+      content_ == Content::kSeries || std::ranges::contains(fields, whole, &Field::name);
+  std::vector<std::size_t> found;
+  if (!is_one && whole == "none") {
+    return found;
+  }
+  for (const auto part : std::views::split(whole, is_one ? '\0' : '+')) {
+    ReadOptions one;
+    one.amount_field = base::trim_blanks(std::string_view(part));
+    const FieldChooser chooser(content_, one);
+    if (one.amount_field.empty()) {
+      return base::Error{missing(Role::kAmount, fields)};
+    }
+    const std::size_t position = position_in(one.amount_field).value_or(positions);
+    const auto match = chooser.find(Role::kAmount, fields);
+    if (!match && position >= positions) {
+      return base::Error{chooser.missing(Role::kAmount, fields)};
+    }
+    found.push_back(match ? match->index : position);
+  }
+  return found;
 }
 
 const std::string& FieldChooser::named(Role role) const {
@@ -197,6 +219,14 @@ base::Duration unit_called(std::string_view word) {
     }
   }
   return base::Duration(0);
+}
+
+std::string letters_of(std::string_view name) {
+  std::string letters = base::ascii_lower(name);
+  std::erase_if(letters, [](char c) {
+    return static_cast<unsigned char>(c) < 0x80 && !is_digit(c) && (c < 'a' || c > 'z');
+  });
+  return letters;
 }
 
 std::string name_stem(std::string_view name) {

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/result.h"
 #include "base/time.h"
 #include "recording/read_options.h"
 
@@ -39,6 +40,11 @@ class FieldChooser {
   // is better than one that holds a small number, which is probably a duration.
   [[nodiscard]] std::optional<Match> find(Role role, std::span<const Field> fields) const;
 
+  // The indices of the fields whose sum is the amount that the user named. An amount that is a
+  // position may be any of the first `positions` fields.
+  [[nodiscard]] base::Result<std::vector<std::size_t>> named_amounts(
+      std::span<const Field> fields, std::size_t positions = 0) const;
+
   [[nodiscard]] Content content() const { return content_; }
   [[nodiscard]] const ReadOptions& options() const { return options_; }
   // What the user named for the role, or nothing.
@@ -56,6 +62,8 @@ class FieldChooser {
   const ReadOptions& options_;
 };
 
+// A name without letter case and punctuation.
+std::string letters_of(std::string_view name);
 // A field's name without letter case, punctuation and unit: "Start Time (ms)" is "starttime".
 std::string name_stem(std::string_view name);
 // The unit of time that a word such as "ms" or "Minutes" names; 0 if it names none.

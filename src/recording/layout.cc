@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/value_text.h"
+#include "recording/cost_choice.h"
 #include "recording/log_layout.h"
 #include "recording/table_layout.h"
 
@@ -41,8 +42,8 @@ base::Error error_at(std::size_t index, const std::string& what) {
 
 LayoutResult detect_layout(std::span<const std::string> sample, const FieldChooser& chooser) {
   TableFinder table(sample, chooser);
-  // A line of JSON decides only if such lines have a time and a key. Otherwise it may be a
-  // server's message in front of its access log.
+  // A line of JSON decides only if such lines have a time and a key, or tokens. Otherwise it may be
+  // a server's message in front of its access log.
   std::optional<LayoutResult> json;
   for (std::size_t i = 0; i < sample.size(); ++i) {
     const bool json_has_times = json && *json;
@@ -55,7 +56,7 @@ LayoutResult detect_layout(std::span<const std::string> sample, const FieldChoos
     }
     if (format && !json) {
       json = log_layout(*format, sample, chooser);
-      if (*json && !json->value()->traits().names.key.empty()) {
+      if (*json ? !json->value()->traits().names.key.empty() : is_unclear_cost(json->error())) {
         return std::move(*json);
       }
     }

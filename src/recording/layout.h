@@ -7,6 +7,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/result.h"
 #include "recording/field_choice.h"
@@ -34,15 +35,17 @@ struct Problem {
 struct RecordTexts {
   std::string_view time;
   std::string_view key;
-  std::string_view amount;
+  std::vector<std::string_view> amounts;  // to be added; an empty one is missing
   std::string_view priority = {};
+  // An earlier record of the same request, by its index. This one only brings its cost.
+  std::optional<std::size_t> replaces = {};
 };
 
 // The names of the chosen fields; empty where there is none.
 struct FieldNames {
   std::string time;
   std::string key;
-  std::string amount;
+  std::vector<std::string> amounts;
   std::string priority = {};
   std::string time_of_day = {};  // where `time` has only the date
 };
@@ -52,7 +55,7 @@ class Layout {
   struct Traits {
     std::string format;  // "CSV"
     FieldNames names;
-    std::string unused = {};  // the names of the other columns
+    std::string unused = {};  // the names of the other columns, or of a log's other numbers
     bool is_table = false;
     bool has_address_keys = false;         // which may have ports, or be lists
     bool may_have_decimal_commas = false;  // so that 1.500 is ambiguous
@@ -64,6 +67,8 @@ class Layout {
   // Takes the file's lines one by one. `number` counts from 1, and may begin at 1 again.
   virtual std::optional<Problem> read(std::size_t number, std::string_view line,
                                       RecordTexts& texts) = 0;
+  // The last line has become the record with this index.
+  virtual void taken(std::size_t /*index*/) {}
   // Whether the last line ended inside quotes.
   [[nodiscard]] virtual bool is_within_record() const { return false; }
   [[nodiscard]] const Traits& traits() const { return traits_; }

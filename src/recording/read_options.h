@@ -21,7 +21,7 @@ struct ReadOptions {
   // Each is a name, or a position counted from 1. If it is empty, the usual names are looked for.
   std::string time_field;
   std::string key_field;
-  std::string amount_field;  // a request's cost, or a sample's value
+  std::string amount_field;  // a sample's value, or a request's cost: also a sum `a+b`, or `none`
   std::string priority_field;
 
   // The priority classes to tell apart in a trace, sorted. Without any, no priority is read.
@@ -42,6 +42,7 @@ struct ReadReport {
   std::string format;  // "CSV: time from 't_s', key from 'user', each request costs 1"
   // Whether the reader chose anything that the file does not say in Brigade's own words.
   bool has_guessed = false;
+  bool expects_amounts = false;  // in every record: Brigade's own format may leave them out
   // A second, a minute or a day, if no time is finer than that. Otherwise 0.
   base::Duration resolution{0};
   std::size_t skipped_lines = 0;      // not counting empty ones

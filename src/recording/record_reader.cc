@@ -107,13 +107,18 @@ class RecordReader {
     if (++number_ == 1 || !layout_->is_within_record()) {
       record_line_ = number_;
     }
-    RecordTexts texts;
-    std::optional<Problem> problem = layout_->read(number_, line, texts);
+    std::optional<Problem> problem = layout_->read(number_, line, texts_);
     if (!problem) {
-      problem = take_record(texts);
+      problem = take_record(texts_);
+    }
+    if (!problem && texts_.replaces) {
+      problem = {Problem::Kind::kNoRecord,
+                 "the same request again, which takes its cost from " + excerpt(line)};
+    }
+    if (!problem) {
+      layout_->taken(records_++);
     }
     if (!problem || problem->kind == Problem::Kind::kNothing) {
-      records_ += problem ? 0U : 1U;
       return base::ok();
     }
     if (problem->kind == Problem::Kind::kFatal) {
@@ -132,28 +137,33 @@ class RecordReader {
 
   std::optional<Problem> take_record(const RecordTexts& texts) {
     Record record{.line = record_line_,
-                  .key = clients_->key_of(texts.key),
-                  .amount = {},
-                  .priority = texts.priority};
+                  .key = texts.replaces ? "" : clients_->key_of(texts.key),
+                  .amounts = {},
+                  .priority = texts.priority,
+                  .replaces = texts.replaces};
     if (auto problem = values_->read_time(texts.time, record.time)) {
       return problem;
     }
-    if (!texts.amount.empty() &&
-        !(chooser_.content() == Content::kSeries && is_missing_value(texts.amount))) {
+    amounts_.clear();
+    for (const std::string_view amount : texts.amounts) {
+      if (amount.empty() || (chooser_.content() == Content::kSeries && is_missing_value(amount))) {
+        continue;
+      }
       if (auto problem =
-              values_->read_number(texts.amount, chooser_.word(Role::kAmount), amount_)) {
+              values_->read_number(amount, chooser_.word(Role::kAmount), amounts_.emplace_back())) {
         return problem;
       }
-      record.amount = amount_;
     }
+    record.amounts = amounts_;
     return sink_(record);
   }
 
   [[nodiscard]] std::string format_text() const {
     const Layout::Traits& traits = layout_->traits();
-    const auto from = [](const std::string& name) {
-      return " from " + (position_in(name) ? "field " + name : excerpt(name));
+    const auto shown = [](const std::string& name) {
+      return position_in(name) ? "field " + name : excerpt(name);
     };
+    const auto from = [&](const std::string& name) { return " from " + shown(name); };
     const std::string unit = values_->assumes_seconds()
                                  ? "in seconds (--time-unit sets another unit)"
                                  : values_->unit_text();
@@ -163,9 +173,12 @@ class RecordReader {
     if (chooser_.content() == Content::kTrace) {
       text += traits.names.key.empty() ? ", no key" : ", key" + from(traits.names.key);
     }
-    text += traits.names.amount.empty()
-                ? ", each request costs 1"
-                : std::string(", ") + chooser_.word(Role::kAmount) + from(traits.names.amount);
+    const std::vector<std::string>& amounts = traits.names.amounts;
+    text += amounts.empty() ? ", each request costs 1"
+                            : std::string(", ") + chooser_.word(Role::kAmount) + " from ";
+    for (std::size_t i = 0; i < amounts.size(); ++i) {
+      text += (i == 0 ? "" : " + ") + shown(amounts[i]);
+    }
     text += traits.names.priority.empty() ? "" : ", priority" + from(traits.names.priority);
     return traits.unused.empty() ? text : text + "; not used: " + traits.unused;
   }
@@ -179,6 +192,9 @@ class RecordReader {
     report_.format = format_text();
     report_.has_guessed =
         !layout_->traits().is_native || !values_->unit_text().empty() || values_->assumes_seconds();
+    const std::vector<std::string>& amounts = layout_->traits().names.amounts;
+    report_.expects_amounts =
+        !amounts.empty() && !position_in(amounts.front()) && !layout_->traits().is_native;
     report_.resolution = values_->resolution();
     if (const std::size_t count = report_.skipped_lines; count > 0) {
       report_.warnings = std::move(skipped_);
@@ -207,7 +223,8 @@ class RecordReader {
   std::size_t number_ = 0;       // of the last line
   std::size_t record_line_ = 0;  // where the last record began
   std::size_t records_ = 0;
-  std::string amount_;
+  RecordTexts texts_;
+  std::vector<std::string> amounts_;
   std::vector<std::string> skipped_;
   ReadReport report_;
 };

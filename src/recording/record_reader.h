@@ -7,6 +7,7 @@
 #include <functional>
 #include <iostream>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -19,8 +20,10 @@ struct Record {
   std::size_t line = 0;  // where it begins, from 1
   base::Duration time{0};
   std::string_view key;
-  std::string_view amount;  // a result of plain_number; empty if the record has none
+  std::span<const std::string> amounts;  // results of plain_number, to be added; perhaps none
   std::string_view priority = {};
+  // The index of an earlier record, which takes this one's amounts. Nothing is added then.
+  std::optional<std::size_t> replaces = {};
 };
 
 // Takes a record, or says what is wrong with it.

@@ -26,8 +26,8 @@ std::string too_many_samples() {
 }
 
 std::optional<Problem> add_sample(const Record& record, std::vector<Sample>& samples) {
-  const auto value = base::read_number(record.amount);
-  if (!record.amount.empty() && (!value || *value < 0 || *value > kValueMax)) {
+  const auto value = base::read_number(record.amounts.empty() ? "" : record.amounts.front());
+  if (!record.amounts.empty() && (!value || *value < 0 || *value > kValueMax)) {
     return Problem{Problem::Kind::kBadValue,
                    "expected a value from 0 to 1e15, or none for a missing sample"};
   }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/value_text.h"
+#include "recording/cost_choice.h"
 #include "recording/csv_row.h"
 #include "recording/number_text.h"
 
@@ -14,6 +15,8 @@ namespace {
 using Header = TableFinder::Header;
 using Column = std::optional<std::size_t>;
 constexpr std::array kRoles{Role::kTime, Role::kKey, Role::kAmount, Role::kPriority};
+// An amount may have several columns.
+constexpr std::array kSingleRoles{Role::kTime, Role::kKey, Role::kPriority};
 constexpr std::size_t kColumnsMax = 10'000;
 constexpr std::string_view kFieldsDirective = "#Fields:";
 
@@ -41,18 +44,13 @@ struct Columns {
   Column time;
   Column time_of_day;  // where `time` has only the date
   Column key;
-  Column amount;
+  std::vector<std::size_t> amounts;
   Column priority;
 
-  Column& of(Role role) {
-    return role == Role::kTime     ? time
-           : role == Role::kKey    ? key
-           : role == Role::kAmount ? amount
-                                   : priority;
-  }
+  Column& of(Role role) { return role == Role::kTime ? time : role == Role::kKey ? key : priority; }
   [[nodiscard]] bool has(std::size_t index) const {
-    return time == index || time_of_day == index || key == index || amount == index ||
-           priority == index;
+    return time == index || time_of_day == index || key == index || priority == index ||
+           std::ranges::contains(amounts, index);
   }
 };
 
@@ -73,9 +71,28 @@ Column column_for(Role role, const Header& header, const FieldChooser& chooser) 
   return static_cast<std::size_t>(role);
 }
 
-Columns columns_of(const Header& header, const FieldChooser& chooser) {
+base::Result<std::vector<std::size_t>> amounts_of(const Header& header,
+                                                  const FieldChooser& chooser) {
+  if (!chooser.named(Role::kAmount).empty()) {
+    // Without a header, the columns have the first row's values as their names.
+    std::vector<Field> columns = header.columns;
+    for (std::size_t i = 0; i < columns.size() && !header.line; ++i) {
+      columns[i].name = std::to_string(i + 1);
+    }
+    return chooser.named_amounts(columns, columns.size());
+  }
+  if (header.line && chooser.content() == Content::kTrace) {
+    return guess_cost(header.columns);
+  }
+  const Column column = column_for(Role::kAmount, header, chooser);
+  return column ? std::vector{*column} : std::vector<std::size_t>();
+}
+
+Columns columns_of(const Header& header, std::vector<std::size_t> amounts,
+                   const FieldChooser& chooser) {
   Columns columns;
-  for (const Role role : kRoles) {
+  columns.amounts = std::move(amounts);
+  for (const Role role : kSingleRoles) {
     columns.of(role) = column_for(role, header, chooser);
   }
   const std::vector<Field>& all = header.columns;
@@ -92,9 +109,8 @@ Columns columns_of(const Header& header, const FieldChooser& chooser) {
     }
   }
   // The only other column of numbers is a series' value, whatever it is called.
-  if (chooser.content() == Content::kSeries && !columns.amount &&
-      chooser.named(Role::kAmount).empty() && others.size() == 1) {
-    columns.amount = others.front();
+  if (chooser.content() == Content::kSeries && columns.amounts.empty() && others.size() == 1) {
+    columns.amounts = others;
   }
   return columns;
 }
@@ -122,12 +138,15 @@ Layout::Traits table_traits(const Header& header, const Columns& columns,
   Layout::Traits traits{.format = table_format(header.separator),
                         .names = {.time = name(columns.time),
                                   .key = name(columns.key),
-                                  .amount = name(columns.amount),
+                                  .amounts = {},
                                   .priority = name(columns.priority),
                                   .time_of_day = name(columns.time_of_day)},
                         .is_table = true,
                         .has_address_keys = is_address_field(name(columns.key)),
                         .may_have_decimal_commas = header.separator != ','};
+  for (const std::size_t column : columns.amounts) {
+    traits.names.amounts.push_back(name(column));
+  }
   if (!header.line) {
     traits.format += " without a header";
     traits.is_native =
@@ -146,7 +165,9 @@ Layout::Traits table_traits(const Header& header, const Columns& columns,
   traits.unused = listed_names(unused);
   traits.is_native = unused.empty() && name_stem(traits.names.time) == "t" &&
                      is_usual(traits.names.key, Role::kKey) &&
-                     is_usual(traits.names.amount, Role::kAmount);
+                     std::ranges::all_of(traits.names.amounts, [&](const std::string& one) {
+                       return is_usual(one, Role::kAmount);
+                     });
   return traits;
 }
 
@@ -168,8 +189,11 @@ class TableLayout : public Layout {
         row_(header_.separator) {
     traits_ = table_traits(header_, columns, chooser);
     for (const Column& column :
-         {columns.time, columns.time_of_day, columns.key, columns.amount, columns.priority}) {
+         {columns.time, columns.time_of_day, columns.key, columns.priority}) {
       cells_least_ = std::max(cells_least_, column ? *column + 1 : 0);
+    }
+    for (const std::size_t column : columns.amounts) {
+      cells_least_ = std::max(cells_least_, column + 1);
     }
     // Without a header and without flags, a trace's key and cost may be left out.
     const bool by_position = !header_.line && !chooser.names_any();
@@ -196,7 +220,7 @@ class TableLayout : public Layout {
       // A key may begin with '#', but a line that was commented out is no row.
       has_hash_ = line.starts_with('#');
       if (number <= first_row_ || is_comment(line) ||
-          (has_hash_ && (columns_.time == 0U || columns_.amount == 0U))) {
+          (has_hash_ && (columns_.time == 0U || std::ranges::contains(columns_.amounts, 0U)))) {
         return skipped(line);
       }
     }
@@ -235,7 +259,10 @@ class TableLayout : public Layout {
       texts.time = joined_time_;
     }
     texts.key = columns_.key ? row_.cell(*columns_.key) : "";
-    texts.amount = columns_.amount ? row_.cell(*columns_.amount) : "";
+    texts.amounts.clear();
+    for (const std::size_t column : columns_.amounts) {
+      texts.amounts.push_back(row_.cell(column));
+    }
     texts.priority = columns_.priority ? row_.cell(*columns_.priority) : "";
     return std::nullopt;
   }
@@ -367,11 +394,17 @@ bool TableFinder::is_row_without_header(std::size_t index) {
 LayoutResult TableFinder::layout() const {
   const std::vector<Field>& all = header_->columns;
   const std::size_t line = header_->line.value_or(first_row_);
-  Columns columns = columns_of(*header_, chooser_);
+  const auto amounts = amounts_of(*header_, chooser_);
+  Columns columns = columns_of(*header_, amounts ? *amounts : std::vector<std::size_t>(), chooser_);
+  const Column amount = columns.amounts.empty() ? Column() : columns.amounts.front();
   for (const Role role : kRoles) {
-    const Column column = columns.of(role);
-    const bool is_needed = role == Role::kTime || !chooser_.named(role).empty() ||
-                           (role == Role::kAmount && chooser_.content() == Content::kSeries);
+    if (role == Role::kAmount && !amounts) {
+      return error_at(line, amounts.error().message);
+    }
+    const Column column = role == Role::kAmount ? amount : columns.of(role);
+    const bool is_needed = role == Role::kAmount
+                               ? chooser_.content() == Content::kSeries
+                               : role == Role::kTime || !chooser_.named(role).empty();
     if (!column && is_needed) {
       return error_at(line, chooser_.missing(role, all));
     }

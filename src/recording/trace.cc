@@ -19,9 +19,6 @@ using base::Tokens;
 constexpr std::size_t kProgressEvery = 4096;  // requests
 
 std::optional<Tokens> cost_in(std::string_view plain) {
-  if (plain.empty()) {
-    return Tokens::whole(1);
-  }
   const auto micro = scaled_number(plain, 6);
   const bool vanishes = micro == 0 && scaled_number(plain, 20) != 0;
   if (!micro || *micro < 0 || *micro > Tokens::kMaxMicro || vanishes) {
@@ -35,10 +32,15 @@ class TraceBuilder {
   explicit TraceBuilder(const ReadOptions& options) : options_(options) {}
 
   std::optional<Problem> add(const Record& record) {
-    const auto cost = cost_in(record.amount);
-    if (!cost) {
-      return Problem{Problem::Kind::kBadValue, "cost " + excerpt(record.amount) +
-                                                   ": expected 0, or from 0.000001 to 1e12 tokens"};
+    Tokens cost = Tokens::whole(record.amounts.empty() ? 1 : 0);
+    for (const std::string& amount : record.amounts) {
+      const auto part = cost_in(amount);
+      if (!part) {
+        return Problem{Problem::Kind::kBadValue,
+                       "cost " + excerpt(amount) + ": expected 0, or from 0.000001 to 1e12 tokens"};
+      }
+      // Above the bound, the check of the total stops the reading, and more could overflow.
+      cost += cost.micro() > Tokens::kMaxMicro ? Tokens{} : *part;
     }
     if (record.time.count() < 0) {
       return Problem{Problem::Kind::kBadValue, "the time is negative, or before 1970"};
@@ -51,8 +53,14 @@ class TraceBuilder {
       return Problem{Problem::Kind::kFatal,
                      "more than " + std::to_string(kRequestsMax) + " requests"};
     }
-    if (total_ += * cost; total_.micro() > Tokens::kMaxMicro) {
+    total_ += cost - (record.replaces ? trace_.requests[*record.replaces].cost : Tokens{});
+    if (total_.micro() > Tokens::kMaxMicro) {
       return Problem{Problem::Kind::kFatal, "the costs so far are more than 1e12 tokens together"};
+    }
+    if (record.replaces) {
+      trace_.requests[*record.replaces].cost = cost;
+      lacks_cost_[*record.replaces] = false;
+      return std::nullopt;
     }
     if (key_bytes_ > kAllKeysBytesMax) {
       return Problem{Problem::Kind::kFatal, "the distinct keys are more than 2 GiB together"};
@@ -61,7 +69,8 @@ class TraceBuilder {
     trace_.requests.push_back({.at = record.time,
                                .key = index_of(record),
                                .priority = priority_of(record),
-                               .cost = *cost});
+                               .cost = cost});
+    lacks_cost_.push_back(record.amounts.empty());
     if (options_.progress && trace_.requests.size() % kProgressEvery == 0) {
       options_.progress(trace_.requests.size());
     }
@@ -88,6 +97,12 @@ class TraceBuilder {
           source + ": " + std::to_string(without_client_) + " of " +
           std::to_string(requests.size()) +
           " requests name no client, and share the key '-'; --key-field chooses another field");
+    }
+    if (const auto lacking = std::ranges::count(lacks_cost_, true);
+        lacking > 0 && report.expects_amounts) {
+      report.warnings.push_back(source + ": " + std::to_string(lacking) + " of " +
+                                std::to_string(requests.size()) +
+                                " requests have no cost, so each of them costs 1");
     }
     if (line_not_utf8_ > 0) {
       report.warnings.push_back(source + ":" + std::to_string(line_not_utf8_) +
@@ -125,6 +140,7 @@ class TraceBuilder {
   const ReadOptions& options_;
   Trace trace_;
   Tokens total_;
+  std::vector<bool> lacks_cost_;  // of each request, in the order of the file
   std::unordered_map<std::string, std::uint32_t, TextHash, std::equal_to<>> key_index_;
   std::size_t key_bytes_ = 0;
   std::size_t without_client_ = 0;

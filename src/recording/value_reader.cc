@@ -59,7 +59,9 @@ void ValueReader::observe_number(std::string_view text) {
 
 void ValueReader::observe(const RecordTexts& texts) {
   observe_number(texts.time);
-  observe_number(texts.amount);
+  for (const std::string_view amount : texts.amounts) {
+    observe_number(amount);
+  }
   if (order_ == DateOrder::kUnknown) {
     const bool day_first = parse_date(texts.time, DateOrder::kDayFirst).has_value();
     if (day_first != parse_date(texts.time, DateOrder::kMonthFirst).has_value()) {

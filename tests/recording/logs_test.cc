@@ -175,7 +175,6 @@ TEST_CASE("lines with the same request id all count unless they are one request'
   for (const char* second : {
            R"("ip":"192.0.2.1","request_id":"7","msg":"a")",  // a client repeats its id
            R"("ip":"192.0.2.2","request_id":"7","msg":"b")",
-           R"("ip":"192.0.2.1","request_id":"7","msg":"b","tokens":5)",
        }) {
     CAPTURE(second);
     CHECK(warnings_about(pino_line(0, R"("ip":"192.0.2.1","request_id":"7")", "a") +
@@ -205,8 +204,8 @@ TEST_CASE("the request is found behind other words, and a field out of its place
   CHECK(read(R"(shop.example "" 400 7 "-" "AGENT 007")", "status") == "0 400 7|2 400 7");
   for (const char* rest : {R"("GET /a HTTP/1.1" 0.003 200 512)",
                            R"(200 "GET /a HTTP/1.1" 512 "-x")", "GET /a HTTP/1.1 200 512"}) {
-    CHECK_MESSAGE(read(rest).find("--cost-field 'bytes' is none of") != std::string::npos,
-                  read(rest));
+    CHECK_MESSAGE(read(rest, "client").contains("--cost-field 'bytes' is none of"),
+                  std::string(rest));
   }
 }
 
@@ -231,6 +230,21 @@ TEST_CASE("flags choose the fields of a log") {
   CHECK(requests_in(R"({"at":5,"who":"a"})", {.time_field = "at", .key_field = "who"}) == "0 a 1");
   CHECK(requests_in(R"({"time":5})", {.key_field = "who"}) ==
         "f:1: --key-field 'who' is none of 'time'");
+}
+
+TEST_CASE("a date with its year after the time is one word, and makes no access log") {
+  const std::string uwsgi =
+      "[pid: 71|app: 0|req: 1/1] CLIENT () {30 vars in 410 bytes} "
+      "[Wed Mar  3 08:15:SS 2027] GET /a => generated 512 bytes in 9 msecs";
+  const std::string read = "0 192.0.2.1 1|2 192.0.2.2 1";
+  CHECK(requests_in(log_of(uwsgi), {.time_field = "5", .key_field = "2"}) == read);
+  for (const std::string date :
+       {"Wed Mar  3 08:15:SS UTC 2027",
+        "Wed Mar 03 2027 08:15:SS GMT+0100 (Central European Standard Time)"}) {
+    CHECK(requests_in(log_of(date + " CLIENT"), {.time_field = "1", .key_field = "2"}) == read);
+  }
+  CHECK(requests_in("web-1 | [Wed Mar 03 08:15:01.5 2027] [core:notice] AH00094: started\n" +
+                    log_of(kCombined)) == read);
 }
 
 TEST_CASE("JSON that is not one small object on a line is refused or skipped") {
