@@ -71,7 +71,7 @@ def test_a_refused_request_is_not_billed(shop: Shop, node: Node, is_down: bool) 
         assert [status for status, *_ in answers] == [200] * 2 + [429] * 4
         _, headers, body = answers[-1]
         assert (headers["Brigade-Limit"], headers["Brigade-Reason"], body) == ("export", "empty", b"too many requests\n")
-        assert int(headers["Retry-After"]) > 3600
+        assert headers["Retry-After"] == "5" if is_down else int(headers["Retry-After"]) > 3600
         assert visit(port, ann)[0] == visit(port, bob, "/export")[0] == 200
     finally:
         relays.faults.clear()
