@@ -4,6 +4,6 @@ limits:
   - {name: user, per: key, rate: 100/m}
   - {name: export, per: key, rate: 2/h}
   - {name: requests, per: key, rate: 2/h, burst: 1}
-  - {name: words, per: key, window: month, burst: 10000, overdraft: charge}
+  - {name: words, per: key, window: month, burst: 10000}
   - {name: tokens, per: key, rate: 1000/h, burst: 1000}
   - {name: login, per: key, rate: 1/15m, burst: 5, mode: strict, client_reset: true}
