@@ -21,7 +21,7 @@ func (c *Client) acquireForMiddleware(ctx context.Context, parts []Part, arrival
 	wanted, sent := takings(parts), slices.Clone(parts)
 	for i, part := range parts {
 		told := c.limits.of(part.Limit).traits
-		wanted[i].refundable = told.refunds(mayBeRefused)
+		wanted[i].refundable = part.cost() > 0 && told.refunds(mayBeRefused)
 		sent[i].Reserve = part.Reserve || wanted[i].refundable && !told.refundsByReport()
 	}
 	asked := c.commandFor(sent, wanted, 0)
