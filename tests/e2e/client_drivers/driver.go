@@ -34,7 +34,7 @@ type call struct {
 	FarCA     string   `json:"fallback_ca"`
 	Limit     string   `json:"limit"`
 	Key       string   `json:"key"`
-	Cost      int      `json:"cost"`
+	Cost      *float64 `json:"cost"`
 	WaitMs    int      `json:"wait_ms"`
 	Reserve   bool     `json:"reserve"`
 	ID        string   `json:"id"`
@@ -129,14 +129,25 @@ func open(c call) (any, error) {
 	return struct{}{}, err
 }
 
+func acquire(ctx context.Context, c call, request brigade.Request) (brigade.Decision, error) {
+	if c.Cost != nil && (*c.Cost == 0 || *c.Cost != float64(request.Cost)) {
+		return client.AcquireFloat(ctx, c.Limit, *c.Cost, request)
+	}
+	return client.Acquire(ctx, c.Limit, request)
+}
+
 func do(c call) (any, error) {
-	request := brigade.Request{Key: c.Key, Cost: c.Cost, WaitMs: c.WaitMs, Reserve: c.Reserve, ID: c.ID, Charge: c.Charge}
+	cost := 0
+	if c.Cost != nil {
+		cost = int(*c.Cost)
+	}
+	request := brigade.Request{Key: c.Key, Cost: cost, WaitMs: c.WaitMs, Reserve: c.Reserve, ID: c.ID, Charge: c.Charge}
 	background := brigade.WithUndecided(background, choices[c.Undecided])
 	switch c.Do {
 	case "open":
 		return open(c)
 	case "acquire":
-		decision, err := client.Acquire(background, c.Limit, request)
+		decision, err := acquire(background, c, request)
 		if c.Reserve || !decision.Decided {
 			reserved = []brigade.Decision{decision}
 		}
@@ -169,16 +180,16 @@ func do(c call) (any, error) {
 		}
 		return client.Throttle(background, c.Key, c.MaxBurst, c.Count, c.Period, quantity)
 	case "settle":
-		if c.Cost == 0 && c.Outcome != "" { // only a middleware's way has no cost
+		if cost == 0 && c.Outcome != "" { // only a middleware's way has no cost
 			<-client.Begin("", reserved[0]).End(brigade.Outcome(c.Outcome))
 			return struct{}{}, nil
 		}
 		for _, other := range reserved[1:] {
-			if _, err := client.Settle(background, other, c.Cost); err != nil {
+			if _, err := client.Settle(background, other, cost); err != nil {
 				return nil, err
 			}
 		}
-		return client.Settle(background, reserved[0], c.Cost)
+		return client.Settle(background, reserved[0], cost)
 	case "renew":
 		hold, err := client.Renew(background, reserved[0])
 		return map[string]any{"hold_ms": hold.Milliseconds()}, err
