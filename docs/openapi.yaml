@@ -85,7 +85,7 @@ paths:
     post:
       operationId: renew
       tags: [decisions]
-      summary: Keep a slot for another `hold`
+      summary: Keep a slot or a reservation, and report its cost so far
       x-permission: decide
       requestBody:
         required: true
@@ -94,7 +94,7 @@ paths:
             schema: {$ref: "#/components/schemas/RenewRequest"}
       responses:
         "200":
-          description: The slot is renewed.
+          description: It is renewed.
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Renewal"}
@@ -1693,11 +1693,12 @@ components:
       required: [reservation]
       properties:
         reservation: {type: string}
+        cost: {type: number, format: double, minimum: 0, description: The call's whole cost so far.}
     Renewal:
       type: object
       required: [hold_ms]
       properties:
-        hold_ms: {type: integer, description: The slot lasts so long from when the request was sent.}
+        hold_ms: {type: integer, description: It lasts so long from when the request was sent.}
     PauseRequest:
       type: object
       additionalProperties: false
@@ -1783,7 +1784,7 @@ components:
         mode: {type: string, enum: [shared, strict], description: "strict commits every decision. It is the default with `window`, unless a quota has `regional`, `in_flight`, `bucket`, `lend`, `fairness`, or `match` with `keep_keys: false`. Other limits are shared by default."}
         spread: {type: boolean}
         shadow: {type: boolean, default: false}
-        overdraft: {type: string, enum: [free, charge], default: free}
+        overdraft: {type: string, enum: [free, charge], description: "Without it, a settlement is charged its real cost."}
         max_keys: {type: integer, minimum: 1, maximum: 1000000000, default: 1000000, description: "Needs `per: key`."}
         keep_keys: {type: boolean, default: true, description: "Needs `per: key`, and `window`, `ban` or `max_pause`."}
         plans:
@@ -2638,7 +2639,7 @@ components:
         previous_overage: {type: number, format: double}
         advanced: {type: number, format: double, description: "Of a regional limit, the tokens that regions were given and have not settled. `error` includes them. Missing, with `previous_advanced`, if both are 0."}
         previous_advanced: {type: number, format: double}
-        uncharged: {type: number, format: double, description: "The part of the use that was above its estimates and took no quota, since the limit lacks `overdraft: charge`. Missing, with `previous_uncharged`, if both are 0."}
+        uncharged: {type: number, format: double, description: "The part of the use that was above its estimates and took no quota, since the limit has `overdraft: free`. Missing, with `previous_uncharged`, if both are 0."}
         previous_uncharged: {type: number, format: double}
         terms: {$ref: "#/components/schemas/PeriodTerms"}
         previous_terms: {$ref: "#/components/schemas/PeriodTerms"}

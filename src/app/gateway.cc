@@ -678,8 +678,6 @@ void Gateway::follow_limits() {
   std::erase_if(replaced_at_, is_gone);
   std::erase_if(warn_no_queue_again_, is_gone);
   std::erase_if(warn_not_offered_again_, is_gone);
-  std::erase_if(warned_uncharged_,
-                [&](const std::string& limit) { return !limits.contains(limit); });
   // Where there is no place for all, those have one that are asked for.
   if (limits.size() > api::DecisionMetrics::kLimitsMax) {
     return;

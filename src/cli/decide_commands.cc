@@ -118,12 +118,17 @@ void add_settle(CLI::App& app, int& exit_code) {
 }
 
 void add_renew(CLI::App& app, int& exit_code) {
-  CLI::App* command = app.add_subcommand("renew", "keep a slot for another `hold`, at any node");
-  const auto slot = std::make_shared<std::string>();
-  command->add_option("ID", *slot, "the reservation that acquire printed")->required();
+  CLI::App* command = app.add_subcommand("renew", "keep a slot or a reservation, at any node");
+  const auto wanted = std::make_shared<Settle>();
+  command->add_option("ID", wanted->reservation, "the reservation that acquire printed")
+      ->required();
+  command->add_option("COST", wanted->cost, "tokens that were used so far")->check(amount());
   const auto flags = add_node_flags(*command);
-  command->callback([flags, slot, &exit_code] {
-    const json body = {{"reservation", *slot}};
+  command->callback([flags, wanted, &exit_code] {
+    json body = {{"reservation", wanted->reservation}};
+    if (!wanted->cost.empty()) {
+      body["cost"] = amount_json(wanted->cost);
+    }
     const auto show = [](const json& answer) {
       return Outcome{.out =
                          "renewed for " + milliseconds_text(number_at(answer, "hold_ms")) + '\n'};

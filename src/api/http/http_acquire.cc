@@ -355,7 +355,7 @@ HttpResponse settle_response(const node::SettleReply& reply) {
       break;
     case node::SettleVerdict::kConflict:
       return error_response(409, "conflict",
-                            "this reservation is settled already, or older than ten minutes");
+                            "this reservation is settled already, or was not renewed in time");
     case node::SettleVerdict::kUnknown:
       return error_response(
           404, "unknown_reservation",

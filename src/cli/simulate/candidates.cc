@@ -113,9 +113,6 @@ Candidate candidate_of(const LimitFlags& flags, const std::optional<DeclaredRate
 }
 
 std::int64_t largest_size(const Candidate& candidate) {
-  if (candidate.spec.sliding) {
-    return bucket::kSlidingNumberMax.floor();
-  }
   const double seconds = std::chrono::duration<double>(candidate.spec.declared.period).count();
   const bool moves_rate = candidate.unknown != Unknown::kBurst;
   return static_cast<std::int64_t>(moves_rate ? std::min(kLargestBurst, kLargestRate * seconds)

@@ -144,9 +144,8 @@ std::string search_text(const TriedLimit& limit, std::size_t allowed) {
   const std::string goal = "refuses at most " + count_text(allowed, "request");
   if (!limit.found) {
     return "\nNo limit of this form " + goal + ". The largest is " + limit.label + ".\n" +
-           (limit.spec.blocked() ? ""
-            : limit.spec.sliding
-                ? "A sliding window holds no more: try a shorter --period, or leave out --window.\n"
+           (limit.spec.blocked()
+                ? ""
                 : "No rate helps requests that arrive at once: raise --burst, or leave it out.\n");
   }
   const std::string doubt =

@@ -20,7 +20,7 @@ struct Feature {
   std::uint64_t percent;  // of the seeds
   bool fault = false;
 };
-constexpr std::array<Feature, 74> kFeatures{{
+constexpr std::array<Feature, 75> kFeatures{{
     // limits
     {"one_bucket", 25},
     {"windows", 45},

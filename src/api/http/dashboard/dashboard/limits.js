@@ -13,7 +13,7 @@ const LINES_SPARE = 20;  // limits that are requested beyond those in use
 /** @param {MeasuredLimit} limit */
 function titleOf(limit) {
   const marks = [limit.shadow && 'shadow', limit.kind === 'slots' || limit.kind === 'ceilings' ? `${limit.kind} only` : limit.kind,
-                 limit.overdraft === 'charge' && 'charge', limit.per && `per ${limit.per}`];
+                 limit.per && `per ${limit.per}`];
   const declared = isThrottle(limit) ? 'all calls of CL.THROTTLE' :
       limit.rate === 'none' ? '' : termsText({rate: limit.rate, burst: limit.configured?.burst, sliding: limit.sliding}, limit.window);
   return element('span', '', element('b', '', limit.name), ' ', ...marks.flatMap((mark) => mark ? [element('span', 'mark', mark), ' '] : []),

@@ -91,7 +91,6 @@ export interface Limit {
   rate?: string;
   window?: string | null;
   sliding?: boolean;
-  overdraft?: string;
   spread?: boolean;
   shadow?: boolean;
   configured?: {burst: number};

@@ -119,10 +119,9 @@ struct WindowDoubts {
                            "restore. Each key's error includes their estimates.");
     }
     if (uncharged) {
-      view.notes.push_back(
-          "In " + which +
-          " calls used more than they had reserved. That is billed as use, but "
-          "took no quota, credit or overage: the limit lacks `overdraft: charge`.");
+      view.notes.push_back("In " + which +
+                           " calls used more than they had reserved. That is billed as use, but "
+                           "took no quota, credit or overage: the limit has `overdraft: free`.");
     }
     if (advanced) {
       view.notes.push_back("In " + which +
