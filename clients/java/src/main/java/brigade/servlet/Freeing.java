@@ -41,7 +41,8 @@ final class Freeing {
 
     /** Whether a settlement has ended since {@code asked}. Waits until {@code ends} for one that is under way. */
     static boolean hasFreed(Request request, String reason, long asked, long ends) {
-        for (Bucket bucket = BUCKETS.get(nameOf(request, reason)); bucket != null && System.nanoTime() - ends < 0; LockSupport.parkNanos(MILLISECOND)) {
+        Bucket bucket = BUCKETS.get(nameOf(request, reason));
+        for (; bucket != null && System.nanoTime() - ends < 0; LockSupport.parkNanos(MILLISECOND)) {
             int underWay = bucket.underWay().get();
             Long freedAt = bucket.freedAt().get();
             if (freedAt != null && freedAt - asked >= 0) {

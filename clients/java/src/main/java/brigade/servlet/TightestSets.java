@@ -66,7 +66,8 @@ final class TightestSets {
 
     /** The response through which the application must set its headers. */
     static HttpServletResponse watched(ServletRequest request, HttpServletResponse response) {
-        boolean isWatched = response instanceof Watched || response instanceof HttpServletResponseWrapper wrapper && wrapper.isWrapperFor(Watched.class);
+        boolean isWatched = response instanceof Watched
+                || response instanceof HttpServletResponseWrapper wrapper && wrapper.isWrapperFor(Watched.class);
         return !isWatched && request.getAttribute(ATTRIBUTE) instanceof TightestSets sets ? sets.new Watched(response) : response;
     }
 
@@ -75,7 +76,10 @@ final class TightestSets {
         return (in, out) -> {
             HttpServletRequest request = (HttpServletRequest) in;
             HttpServletResponse response = watched(request, (HttpServletResponse) out);
-            chain.doFilter(response == out ? request : new AnsweredBy(request, watched(request, AnsweredBy.asyncResponse(request, response))), response);
+            if (response != out) {
+                request = new AnsweredBy(request, watched(request, AnsweredBy.asyncResponse(request, response)));
+            }
+            chain.doFilter(request, response);
         };
     }
 
