@@ -68,7 +68,8 @@ public final class AsyncClient implements AutoCloseable {
         List<Request> parts = new ArrayList<>(requests.size());
         for (Request one : requests) {
             cluster.limits().track(one.limit());
-            parts.add(cluster.limits().needsReservation(one.limit(), mayBeRefused) ? one.reserve(true) : one);
+            // A cost of 0 has nothing to refund, and an empty bucket would refuse to reserve it.
+            parts.add(one.cost() > 0 && cluster.limits().needsReservation(one.limit(), mayBeRefused) ? one.reserve(true) : one);
         }
         return cluster.decide(commands.acquireAll(parts, arrival, true), executor);
     }

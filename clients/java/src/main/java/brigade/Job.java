@@ -20,7 +20,7 @@ final class Job {
     private static final long CLAIMED = SECOND;
     private static final long UNDER_WAY = Long.MAX_VALUE;
     private static final int WAITS_MAX = 3; // responses of a serverless function that one job may hold up
-    private static final int BYTES = 512; // besides a key and an id
+    private static final int BYTES = 512; // besides a key, an id and a reservation
 
     private final String name;
     private final long since;
@@ -44,7 +44,7 @@ final class Job {
     Job(List<String> command, boolean isRepeat, long now) {
         this.name = UUID.randomUUID().toString();
         this.since = now;
-        this.size = BYTES + command.get(command.size() - (command.lastIndexOf("SECRET") == command.size() - 1 ? 2 : 1)).length();
+        this.size = BYTES + command.stream().mapToInt(String::length).sum();
         this.command = command;
         this.isRepeat = isRepeat;
     }
