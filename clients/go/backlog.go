@@ -22,7 +22,7 @@ const (
 	noQuota   = time.Second      // for so long, the answer `no_quota` stands for later calls, too
 	waitsMax  = 3                // responses of a serverless function that one job may hold up
 	bytesMax  = 32 << 20
-	jobBytes  = 512 // besides a key and an id
+	jobBytes  = 512 // besides a key, an id or a reservation
 	reporting = "BRIGADE.USED"
 )
 
@@ -158,7 +158,7 @@ func newBacklog(known *limits) *backlog {
 }
 
 func (b *backlog) settle(words []string, mayBeRepeat bool, now time.Time) {
-	j := &job{name: newName(), since: now, size: jobBytes, command: words}
+	j := &job{name: newName(), since: now, size: jobBytes + len(words[1]), command: words}
 	if mayBeRepeat {
 		j.copies++
 	}
