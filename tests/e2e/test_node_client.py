@@ -30,6 +30,14 @@ LIMITS = """limits:
   - {name: quick, per: key, rate: 100/m, burst: 100, mode: strict}
   - {name: once, per: key, rate: 1/d, burst: 1}
   - {name: charged, per: key, rate: 1/d, burst: 10, overdraft: charge}
+  - {name: slow, per: key, rate: 1/d, burst: 100}
+  - {name: lenient, per: key, rate: 1/d, burst: 100, overdraft: free}
+  - {name: hourly, per: key, rate: 7/h}
+  - {name: brief, per: key, rate: 2/30m}
+  - {name: sliding, per: key, rate: 100/30m, window: sliding}
+  - {name: metered, per: key, window: year, burst: 10, overage: 90}
+  - {name: jobs, per: key, in_flight: 1, hold: 3s}
+  - {name: members, rate: 0, per: key, plans: {small: {rate: 2/d}, large: {rate: 5/d}}, keys: {ann: small, acme: large}}
   - {name: ceiling, adapt: {per: node, min: 1000/s}}
 """
 

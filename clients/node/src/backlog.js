@@ -12,6 +12,7 @@ const {Failure, Silence} = require('./resp');
 
 const KEPT_MS = 600_000; // after which a bill is final
 const HELD_MS = 540_000; // after which a call that nobody has ended counts at its estimate
+const RESTARTED_MS = 420_000; // after which a renewal makes it a new call, so that it is held for longer
 const AWAITED_MS = 2000; // for which a report waits for the late answer, which may make it needless
 const CLAIMED_MS = 1000; // in which the caller may hold a call that was just let in, or take it back
 const REPEATED_MS = 1000; // after which a command that failed is sent again
@@ -85,6 +86,7 @@ class Job {
 // One limit's part of an attempt.
 class Call extends Job {
   outcome = 'ignore';
+  isFixed = false; // it is refundable, but will not be taken back
 
   /**
    * @param {Attempt} attempt
@@ -116,7 +118,7 @@ class Call extends Job {
   /** @param {number} now */
   dueAfter(now) {
     const {reserve, refundable} = this.attempt.parts[this.index];
-    const needsEnd = reserve || refundable || this.words(now)[0] === 'BRIGADE.SETTLE'; // a fixed cost does not
+    const needsEnd = ((reserve || refundable) && !this.isFixed) || this.words(now)[0] === 'BRIGADE.SETTLE'; // a fixed cost does not
     if (this.isHeld && needsEnd) return this.since + HELD_MS;
     return this.attempt.answer === undefined ? this.awaitedUntil : Math.max(now, this.claimedUntil);
   }
@@ -182,24 +184,13 @@ class Backlog {
   }
 
   /**
-   * For a refundable part that a strict limit has admitted. If it is not reserved, returns a name by which end() can take it back.
-   * @param {Attempt} attempt
+   * Makes a part free that a strict quota has admitted without a reservation.
+   * @param {Attempt} attempt with its answer
    * @param {number} index
    * @param {number} now
    */
-  keep(attempt, index, now) {
-    const [call, {limit, key}] = [new Call(attempt, index, now, true), attempt.parts[index]];
-    if (!call.reservation()) {
-      call.isHeld = true;
-      this.#add(call, call.dueAfter(now));
-      return call.name;
-    }
-    if (!this.#limits.quotas.has(limit)) { // the report of a free call changes no bill, and its answer tells
-      this.#limits.quotas.set(limit, false);
-      const job = new Job(now, ['BRIGADE.USED', limit, 0, 'CALL', randomUUID(), 'AGE', 0, 'COST', 0, ...(key.length > 0 ? ['KEY', key] : [])]);
-      this.#add(Object.assign(job, {limit, isGuess: true, size: JOB_BYTES + key.length}), now);
-    }
-    return undefined;
+  takeBack(attempt, index, now) {
+    this.#add(new Call(attempt, index, now, false), now);
   }
 
   /**
@@ -236,12 +227,32 @@ class Backlog {
    * The call runs until end().
    * @param {string} name
    * @param {number} now
+   * @param {boolean} [isFixed] its cost is known already
    */
-  hold(name, now) {
+  hold(name, now, isFixed = false) {
     const call = this.#jobs.get(name);
-    if (!(call instanceof Call) || call.copies > 0) return;
-    call.isHeld = true;
+    if (!(call instanceof Call) || call.copies > 0 || call.claimedUntil === 0) return;
+    Object.assign(call, {isHeld: true, isFixed});
     call.due = call.dueAfter(now);
+  }
+
+  /**
+   * Notes the cost so far of a call that still runs. The nodes take no report of an old call, so that counts as not served, and a new
+   * one gets its name.
+   * @param {string} name
+   * @param {number | undefined} cost
+   * @param {number} now
+   */
+  renew(name, cost, now) {
+    const call = this.#jobs.get(name);
+    if (!(call instanceof Call) || !call.isHeld) return;
+    const part = call.attempt.parts[call.index];
+    if (part.reserve) call.cost = cost ?? call.cost;
+    if (now - call.since < RESTARTED_MS || part.id.length > 0) return;
+    const fresh = Object.assign(new Call(Attempt.unsent([part], now), 0, now, true), {name, isHeld: true, isFixed: call.isFixed, cost: call.cost});
+    this.#remove(call);
+    this.#add(Object.assign(call, {name: randomUUID(), served: false, isHeld: false, claimedUntil: 0, cost: 0}), now);
+    this.#add(fresh, fresh.dueAfter(now));
   }
 
   /**
@@ -326,7 +337,6 @@ class Backlog {
     if (code === 'UNAVAILABLE' || isDoubted) job.copies--;
     if (answer === 'no_quota') this.#noQuota.set(job.limit, now);
     else if (typeof answer === 'string') this.#noQuota.delete(job.limit);
-    if (typeof answer === 'string') this.#limits.quotas.set(job.limit, answer !== 'no_quota');
     const isFinal = !isDoubted && !(answer instanceof Silence) && !['UNAVAILABLE', 'UNCERTAIN', 'TRYAGAIN'].includes(code);
     if (job.due === Infinity && this.#jobs.has(job.name)) { // otherwise its late answer has come meanwhile, or it was dropped
       if (!isFinal) this.#add(job, isDoubted ? now : now + REPEATED_MS);

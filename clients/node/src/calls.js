@@ -65,18 +65,32 @@ function outcomeOfError(error, overloaded) {
 }
 
 // What the function of Client.call() is given. It may set `status` or `outcome` where its result does not tell them, and
-// `cost` if a call that holds a slot or a reservation used fewer tokens than it asked for.
+// `cost` to the real cost so far, if the call holds a slot or a reservation.
 class Call {
   /** @type {number | undefined} */
   status;
   /** @type {Outcome | undefined} */
   outcome;
   /** @type {number | undefined} */
-  cost;
+  #cost;
+  #renewal;
 
-  /** @param {object} decision */
-  constructor(decision) {
+  /**
+   * @param {object} decision
+   * @param {{report: (cost: unknown) => void}} [renewal]
+   */
+  constructor(decision, renewal) {
     this.decision = decision;
+    this.#renewal = renewal;
+  }
+
+  get cost() {
+    return this.#cost;
+  }
+
+  set cost(cost) {
+    this.#cost = cost;
+    this.#renewal?.report(cost);
   }
 
   /**

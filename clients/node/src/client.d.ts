@@ -75,6 +75,7 @@ export interface Call<Source = never> {
   readonly decision: Decision<Source>;
   status?: number;
   outcome?: Outcome;
+  /** The real cost so far. It may be set many times. */
   cost?: number;
 }
 
@@ -123,7 +124,8 @@ export class Client<Rate extends string = never> {
   throttle(key: Key, maxBurst: number, count: number, period: number, quantity?: number,
     options?: {ban?: {after: number; withinMs: number; forMs: number}; blockMs?: number}): Promise<Decision<SourceOf<Rate>>>;
   settle(decision: Decision<'client'>, cost?: number, options?: {outcome?: Outcome}): Promise<Settlement>;
-  renew(decision: Decision<'client'>): Promise<number>;
+  /** `cost`: the call's total so far. */
+  renew(decision: Decision<'client'>, cost?: number): Promise<number>;
   pause(limit: string, forMs: number, options?: {key?: Key}): Promise<number>;
   reset(limit: string, key: Key): Promise<boolean>;
   call<T>(limit: string, work: (call: Call<SourceOf<Rate>>) => T | Promise<T>): Promise<T>;

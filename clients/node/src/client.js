@@ -11,17 +11,17 @@ const {costWord} = require('./costs');
 const {Courier} = require('./courier');
 const {endpoints} = require('./endpoints');
 const {keyWord} = require('./keys');
-const {Limits} = require('./limits');
-const {LocalRates} = require('./local_rates');
+const {Limits, TRAITS, traitsIn} = require('./limits');
+const {LocalRates, SETTLE_LOCALLY} = require('./local_rates');
 const {PROBING_MS} = require('./outage');
 const {SHIPPED} = require('./own_acquire');
 const {PoolBusy} = require('./pool_busy');
 const {PoolGate} = require('./pool_gate');
+const {CALL_OFF, FIX, REFUNDABLE} = require('./refunds');
 const {Rejections} = require('./rejections');
 const {Renewal} = require('./renewals');
 const {Reports} = require('./reports');
 const {Failure, SHORTAGE, Silence, encode} = require('./resp');
-const {CALL_OFF, REFUNDABLE} = require('./route_limits');
 const {Routes} = require('./routes');
 const {Stop} = require('./stops');
 const {AS_STORE, NoDecision, Undecided, checkChoice} = require('./undecided');
@@ -90,8 +90,8 @@ class Client {
   // Takes `cost` tokens of the limit. `reserve`: the unused part can be given back with settle(). `charge`: they were used
   // already, and are taken below zero, too. `signal`: cancels the call, which then rejects with its reason.
   async acquire(limit, {key, cost = 1, waitMs = 0, priority, reserve = false, id, charge = false, signal, undecided,
-    [ARRIVAL]: arrival, [REFUNDABLE]: refundable, [AS_STORE]: isStore} = {}) {
-    if (refundable && this.#limits.isStrictQuota(limit)) reserve = false;
+    [ARRIVAL]: arrival, [REFUNDABLE]: refundable, [TRAITS]: isTracked, [AS_STORE]: isStore} = {}) {
+    if (isTracked) this.#limits.track(limit);
     const bucket = keyWord(key ?? '');
     const words = ['BRIGADE.ACQUIRE', limit, ...options(bucket, cost, priority, id), ...this.#reason];
     if (reserve) words.push('RESERVE');
@@ -112,7 +112,7 @@ class Client {
   async acquireAll(requests, {waitMs = 0, signal, undecided} = {}) {
     if (requests.length === 0) throw new TypeError('requests: expected at least one');
     const parts = requests.map(partOf);
-    for (const part of parts) if (part.refundable && this.#limits.isStrictQuota(part.limit)) part.reserve = false;
+    for (const one of requests) if (one[TRAITS]) this.#limits.track(one.limit);
     const words = ['BRIGADE.ACQUIREALL', ...parts.flatMap(({limit, key, cost, priority, reserve, id}) =>
       [limit, ...options(key, cost, priority, id), ...(reserve ? ['RESERVE'] : []), 'AND'])];
     words[words.length - 1] = 'EACH'; // for WAIT, SLOT and CALL
@@ -121,11 +121,11 @@ class Client {
     const {limit, key} = parts.find((one) => one.key.length > 0) ?? parts[0]; // its owner is asked
     const arrival = requests.find((one) => one[ARRIVAL])?.[ARRIVAL];
     const found = await this.#find({words, timeoutMs: this.timeoutMs, limit, key, once, holds, parts, arrival, waitMs, signal, undecided});
-    if (!found.answer) return ownDecisions(found);
+    if (!found.answer) return this.#ownDecisions(found, parts);
     const [admitted, retryAfterMs, refusedBy, reason, each, policy, state] = found.answer;
     const results = each.map((one, i) => acquired(one, found.node?.address ?? null, parts[i].cost, arrival));
     if (admitted) results.forEach((one, i) => this.#limits.note(parts[i].limit, one, !parts[i].reserve));
-    if (admitted) results.forEach((one, i) => this.#keep(found.attempt, found.answer, i, one));
+    if (admitted) results.forEach((one, i) => this.#equip(one, parts[i], found, i));
     const headers = policy ? {'RateLimit-Policy': policy, 'RateLimit': state} : {};
     const decisions = {decided: true, admitted: admitted === 1, retryAfterMs, refusedBy, reason, results, headers};
     return Object.defineProperty(decisions, CALL_OFF, {value: () => this.#callOff(found)});
@@ -149,11 +149,12 @@ class Client {
     return this.#decide({words, timeoutMs: this.timeoutMs, limit, key: bucket, once: quantity !== 0, isStore}, throttled);
   }
 
-  // Frees the decision's slot, and gives back what `cost` left of its reservation; undefined: all was used. `outcome`: 'ok',
+  // Frees the decision's slot, and replaces its estimate by the real `cost`; undefined: all was used. `outcome`: 'ok',
   // 'overload' or 'ignore'. Does nothing when the decision reserved nothing. The cost of an undecided call is reported in the
   // background, and a settlement that no node takes is repeated there.
   async settle(decision, cost = decision.reserved, {outcome} = {}) {
     const not = {settled: false, refunded: 0, overdraft: 0};
+    decision[SETTLE_LOCALLY]?.(cost);
     if (decision.call) this.#courier.change((backlog, now) => backlog.end(decision.call, cost, outcome ?? 'ok', now));
     if (decision.reservation === null) return not;
     const isGiver = (node) => node.address === decision.node;
@@ -174,12 +175,22 @@ class Client {
     return not;
   }
 
-  // Keeps the decision's slot for another `hold`, and returns that in milliseconds. 0: the decision has no slot, or no node
-  // confirmed it. A RequestError with the code GONE says that the slot has ended.
-  async renew(decision) {
+  // Keeps the decision's slot or reservation, and returns for how many milliseconds. `cost`: the call's total so far. 0: the decision has
+  // neither, or no node confirmed it. A RequestError with the code GONE says that it has ended.
+  async renew(decision, cost) {
+    if (decision.call) this.#courier.change((backlog, now) => backlog.renew(decision.call, cost, now));
     if (decision.reservation === null) return 0;
     const nodes = this.#inOrder(performance.now(), this.nodes.find((node) => node.address === decision.node));
-    return (await this.#ask(this.#awake(nodes), {words: ['BRIGADE.RENEW', decision.reservation], timeoutMs: SETTLING_MS}))?.answer ?? 0;
+    const words = ['BRIGADE.RENEW', decision.reservation, ...(cost === undefined ? [] : [costWord(cost)])];
+    try {
+      return (await this.#ask(this.#awake(nodes), {words, timeoutMs: SETTLING_MS}))?.answer ?? 0;
+    } catch (error) {
+      if (error.code === 'GONE' && !decision[TRAITS]?.holdMs && !this.#ended.has(decision)) {
+        this.#ended.add(decision);
+        this.#courier.noteLoss(error.message);
+      }
+      throw error;
+    }
   }
 
   // Makes the limit, or its key, admit nothing for so long, for all clients. The limit needs `max_pause`. Returns the
@@ -202,17 +213,18 @@ class Client {
     return (await this.#ask(nodes, {words, timeoutMs: Math.max(SETTLING_MS, this.timeoutMs)}))?.answer ?? 0;
   }
 
-  // A scope around an outgoing call: acquires, runs `work` while it renews the slot, and tells the limit how it ended.
+  // A scope around an outgoing call: acquires, runs `work` while it renews the slot or reservation, and tells the limit how it ended.
   // Returns what `work` returns.
-  // Throws a RefusedError unless admitted. `reserve`: the call's `cost` can refund tokens of a limit without slots, too.
+  // Throws a RefusedError unless admitted. `reserve`: the call's `cost` counts for a limit without slots, too.
   async call(limit, options, work) {
     if (work === undefined) [options, work] = [{}, options];
     const {key, cost, waitMs, priority, reserve, signal, undecided} = options;
+    this.#limits.track(limit);
     const decision = await this.acquire(limit, {key, cost, waitMs, priority, reserve, signal, undecided});
     if (!decision.admitted) throw new RefusedError(limit, decision);
-    const call = new Call(decision);
     const end = this.begin(limit, decision);
-    const renewal = decision.reservation && new Renewal(this, limit, {key, priority}, decision);
+    const renewal = decision.reservation || decision.call ? new Renewal(this, {limit, key, priority}, decision) : undefined;
+    const call = new Call(decision, renewal);
     const endAll = renewal ? (...told) => Promise.all([renewal.end(), end(...told)]) : end;
     return call.run(work, endAll, this.overloadStatuses).finally(() => {
       if (call.cost === undefined || decision.reservation || !decision.decided || this.#toldOfCost) return;
@@ -231,8 +243,10 @@ class Client {
   // need not know. That function never rejects. `begun`: the time of the admission, by performance.now().
   // If the decision has a `route`, the function has a method `firstByte`, to call with the outcome when the response begins.
   begin(limit, decision, begun = performance.now()) {
-    if (!decision.route) return this.#ending(limit, decision, begun);
-    const settle = this.#ending(limit, {...decision, wantsReport: false});
+    const settle = this.#settling(limit, decision);
+    if (!decision.route) {
+      return settle ?? (decision.wantsReport ? async (outcome) => this.#reports.add(decision.node, limit, outcome, performance.now() - begun) : undefined);
+    }
     let isReported = false;
     const firstByte = (outcome) => {
       if (!isReported) this.#reports.add(decision.node, limit, outcome, performance.now() - begun, decision.route);
@@ -246,13 +260,14 @@ class Client {
     }, {firstByte});
   }
 
-  #ending(limit, decision, begun) {
-    if (decision.call) this.#courier.change((backlog, now) => backlog.hold(decision.call, now));
-    if (decision.reservation || decision.call) {
-      return (outcome, cost) => this.settle(decision, cost, {outcome}).then(() => {}, (error) => this.#courier.noteLoss(error.message));
-    }
-    if (!decision.wantsReport) return undefined;
-    return async (outcome) => this.#reports.add(decision.node, limit, outcome, performance.now() - begun);
+  #settling(limit, decision) {
+    if (!decision.reservation && !decision.call && !decision[SETTLE_LOCALLY]) return undefined;
+    this.#limits.track(limit);
+    const end = (outcome, cost) => this.settle(decision, cost, {outcome}).then(() => {}, (error) => this.#courier.noteLoss(error.message));
+    if (!decision.call) return end;
+    const hold = (isFixed) => this.#courier.change((backlog, now) => backlog.hold(decision.call, now, isFixed));
+    hold(false);
+    return Object.assign(end, {[FIX]: () => hold(true)});
   }
 
   // The answer when no node decides.
@@ -264,7 +279,13 @@ class Client {
 
   // For a middleware: the answer for requests that acquireAll() has rejected. If it admits them, they are reported as served.
   undecidedAll(requests) {
-    return ownDecisions(this.#undecided.decide({parts: requests.map(partOf), isRejected: true}, [], performance.now()));
+    const parts = requests.map(partOf);
+    return this.#ownDecisions(this.#undecided.decide({parts, isRejected: true}, [], performance.now()), parts);
+  }
+
+  #ownDecisions({decision: {decided, admitted, retryAfterMs, reason = null}, results, refusedBy = null}, parts) {
+    results.forEach((one, i) => this.#equip(one, parts[i]));
+    return {decided, admitted, retryAfterMs, refusedBy, reason, results, headers: {}};
   }
 
   // For a middleware whose process may be frozen: tries to deliver the backlog, for `timeoutMs` at most. Never rejects.
@@ -298,21 +319,32 @@ class Client {
     const throws = request.isStore && !this.#undecided.isChosen(request);
     if (throws) request.undecided = 'refuse';
     if (request.isStore) request.timeoutMs = this.#storeTimeoutMs;
-    const {node, answer, attempt, decision: own, results} = await this.#find(request);
+    const found = await this.#find(request);
+    const {node, answer, decision: own, results} = found;
     if (!answer && throws) throw new NoDecision();
-    if (!answer) return results[0] ?? own;
+    if (!answer) return results[0] ? this.#equip(results[0], request.parts[0]) : own;
     const decision = read(answer, node?.address ?? null, request.parts?.[0].cost, request.arrival);
     this.#limits.note(request.limit, decision, showsSlot);
-    if (decision.admitted) this.#keep(attempt, answer, 0, decision);
+    return decision.admitted && request.parts ? this.#equip(decision, request.parts[0], found, 0) : decision;
+  }
+
+  // Gives an admission its limit's traits, and lets settle() take back a refundable part that a strict quota has not reserved.
+  #equip(decision, {limit, refundable}, {attempt, answer} = {}, index = 0) {
+    const traits = this.#limits.traitsOf(limit);
+    if (traits) decision[TRAITS] = traits;
+    if (refundable && decision.source === 'strict' && !decision.reservation) {
+      decision[SETTLE_LOCALLY] = (cost) => cost === 0 && this.#courier.change((backlog, now) => backlog.takeBack(Object.assign(attempt, {answer}), index, now));
+    }
     return decision;
   }
 
-  // Lets settle() take back the admission of a refundable part.
-  #keep(attempt, answer, index, decision) {
-    if (!(attempt?.parts[index].refundable && decision.source === 'strict')) return;
-    attempt.answer = answer;
-    const call = this.#courier.change((backlog, now) => backlog.keep(attempt, index, now));
-    if (call) decision.call = call;
+  #learn(parts, answer) {
+    for (const [i, one] of (Array.isArray(answer[4]) ? answer[4] : [answer]).entries()) {
+      if (!(one[9] || one[10])) continue;
+      const traits = traitsIn(one);
+      if (traits) this.#limits.learn(parts[i].limit, traits, performance.now());
+      this.#localRates.learn(parts[i], one[9], traits);
+    }
   }
 
   #callOff({node, attempt, answer}) {
@@ -329,7 +361,7 @@ class Client {
     if (signal || waitMs > 0) request.stop = new Stop(signal);
     try {
       const found = await (waitMs > 0 ? this.#waits.decide(request, attempts) : this.#askOwner(request, attempts));
-      if (found?.node && parts) this.#localRates.learn(parts, found.answer);
+      if (found?.node && parts) this.#learn(parts, found.answer);
       if (found?.node || (found && !request.stop.isStopped && !parts[0].charge && attempts.length === 0)) return found;
       return this.#undecided.decide(request, attempts, waitMs > 0 ? performance.now() : begun);
     } finally {
@@ -433,7 +465,7 @@ class Client {
     if (attempt?.namesSlot) words.push('SLOT', attempt.name);
     if (attempt) words.push('CALL', attempt.name);
     if (attempt?.arrival) words.push(...attempt.arrival.words);
-    if (attempt && this.#localRates.needsTerms(request.parts)) words.push('TERMS');
+    if (attempt && (this.#localRates.needsTerms(request.parts) || this.#limits.needsTraits(request.parts, attempt.sent))) words.push('TERMS');
     const late = attempt && {holds, serves: () => this.#undecided.serves(request), hear: (answer) => this.#hear(node, attempt, answer)};
     const choose = () => node.connection(this.connecting, patience, batch);
     let begun = performance.now();
@@ -532,10 +564,6 @@ function mayHaveArrived(answer) {
 
 function partOf({limit, key, cost, priority, reserve, id, [REFUNDABLE]: refundable}) {
   return {limit, key: keyWord(key ?? ''), cost: cost ?? 1, priority, reserve, id: keyWord(id ?? ''), refundable};
-}
-
-function ownDecisions({decision: {decided, admitted, retryAfterMs, reason = null}, results, refusedBy = null}) {
-  return {decided, admitted, retryAfterMs, refusedBy, reason, results, headers: {}};
 }
 
 function acquired([admitted, remaining, retryAfterMs, source, reservation, , wants, reason, repeated], node, cost, arrival) {

@@ -1,8 +1,9 @@
 'use strict';
-// Writes a cost as the Redis protocol needs it, rounded as POST /v1/acquire rounds it.
+// Checks a cost, and writes it as the Redis protocol needs it, rounded as POST /v1/acquire rounds it.
 
 const MICRO = 1_000_000; // a node counts in millionths of a token
 const MICRO_MAX = 2 ** 60;
+const COST_MAX = 1e12;
 
 /**
  * Rounds up to a millionth. What is no valid cost is passed on, for the node to refuse with its usual message.
@@ -19,4 +20,21 @@ function costWord(cost) {
   return `${digits.slice(0, -6)}.${digits.slice(-6)}`;
 }
 
-module.exports = {costWord};
+/**
+ * @param {unknown} cost
+ * @returns {cost is number}
+ */
+function isCost(cost) {
+  return typeof cost === 'number' && cost >= 0 && cost <= COST_MAX;
+}
+
+/**
+ * For a middleware. A node would reject any other, and the visitor, who may have chosen it, would pass.
+ * @param {unknown} cost
+ */
+function checkedCost(cost) {
+  if (isCost(cost)) return cost;
+  throw new RangeError('brigade: expected a cost from 0 to 1e12');
+}
+
+module.exports = {checkedCost, costWord, isCost};

@@ -3,6 +3,7 @@
 //   app.use(rateLimit({client, limit: 'web', key: (req) => addressKey(req.ip)}));
 const {Gate, RouteGate} = require('./gate');
 const {proceed} = require('./gated_requests');
+const {setUsed} = require('./tracking');
 
 function rateLimit(options) {
   return middlewareOf(new Gate(options));
@@ -57,4 +58,4 @@ async function refuse(refusals, refusal, headers, req, res, next) {
   }
 }
 
-module.exports = {rateLimit, routeLimit};
+module.exports = {rateLimit, routeLimit, setUsed};

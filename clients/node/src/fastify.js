@@ -6,6 +6,7 @@ const {Gate, RouteGate} = require('./gate');
 const {GatedRequest, gatedRequests, proceed} = require('./gated_requests');
 const {noteRefusal} = require('./pool_busy');
 const {isResponse} = require('./refusals');
+const {setUsed} = require('./tracking');
 
 // A hook before the limiter may reach a gate. Node announces only its own request, and none over HTTP/2, for a WebSocket or from inject().
 diagnostics.subscribe('fastify.initialization', (/** @type {any} */ {fastify}) => {
@@ -72,4 +73,4 @@ async function sendPage({status, page, stream}, request, reply, noteFailure) {
   }
 }
 
-module.exports = {rateLimit, routeLimit};
+module.exports = {rateLimit, routeLimit, setUsed};

@@ -3,19 +3,21 @@
 const {ARRIVAL, arrivalOf, routeOf, waitOf} = require('./arrivals');
 const {BUSY} = require('./calls');
 const {RequestError} = require('./client');
+const {checkedCost} = require('./costs');
 const {isSkipped} = require('./exemptions');
 const {freeing} = require('./freeing');
 const {gatedRequests} = require('./gated_requests');
 const {forbidsKey, keyWord} = require('./keys');
 const {LimitHeaders} = require('./limit_headers');
+const {TRAITS} = require('./limits');
 const {acquireOne} = require('./own_acquire');
 const {guardPool} = require('./pg_pools');
 const {Preflights, isPreflight} = require('./preflights');
 const {Reception} = require('./reception');
+const {CALL_OFF, REFUNDABLE, isRefundable, isStrictQuota, routeLimits} = require('./refunds');
 const {Refusals} = require('./refusals');
-const {Renewal} = require('./renewals');
-const {isMadeUp, watchHead, watchResponse} = require('./responses');
-const {CALL_OFF, Quotas, REFUNDABLE, routeLimits} = require('./route_limits');
+const {isMadeUp} = require('./responses');
+const {Tracker, takesReports} = require('./tracking');
 const {RareWarning, Warnings} = require('./warnings');
 
 /**
@@ -26,7 +28,6 @@ const {RareWarning, Warnings} = require('./warnings');
  *   `isOver`: something else has answered while the limit decided, so the request is free and goes no further
  */
 
-const COST_MAX = 1e12;
 const KEYS_MAX = 200 * 1024; // bytes of all keys, so that they fit into one command
 const PRIORITY_MAX = 128;
 const ASKS_MAX = 4; // for a request whose key keeps getting slots or tokens back
@@ -41,7 +42,7 @@ class Gate {
   #acquire;
   #skip;
   #headers;
-  #graceMs;
+  #tracker;
   #serverless;
   #route;
   #reception;
@@ -50,7 +51,8 @@ class Gate {
   /** @type {Set<string>} limits that were asked without a key */
   #keyless = new Set();
   #names;
-  #quotas = new Quotas();
+  /** @type {Map<string, import('./limits').Traits>} */
+  #traits = new Map();
   #preflights;
   #warnings;
   #warning = new RareWarning();
@@ -69,8 +71,8 @@ class Gate {
     this.#headers = new LimitHeaders(this.#limits, headers, xRateLimit);
     this.refusals = new Refusals(refusal, (what) => this.#complain(what));
     this.#route = route;
-    this.#graceMs = graceMs;
     this.#serverless = serverless || Boolean(process.env.AWS_LAMBDA_FUNCTION_NAME);
+    this.#tracker = new Tracker(client, this.#limits, {graceMs, serverless: this.#serverless}, (what) => this.#complain(what));
     requireLimiting(others, this.#limits.some((one) => one.key));
     for (const one of this.#limits) requireLimiting({...one, key: undefined, cost: undefined, used: undefined}, Boolean(one.key));
     this.#names = this.#limits.map(({name}) => name).join(', ');
@@ -153,17 +155,20 @@ class Gate {
     for (const one of adaptive) Object.assign(one, {[ARRIVAL]: arrival}); // the nodes may reject any of them
     const fits = wanted.reduce((bytes, {key}) => bytes + Buffer.byteLength(key ?? ''), 0) <= KEYS_MAX
       && wanted.every(({priority}) => String(priority).length <= PRIORITY_MAX);
-    for (const one of routeLimits.exist ? wanted : []) {
-      if (!one.reserve && (this.#quotas.has(one.limit) ?? !this.#adaptive.has(one.limit))) Object.assign(one, {reserve: true, [REFUNDABLE]: true});
+    for (const one of raw?.req ? wanted : []) { // a test's stub of a response has no end to wait for
+      const traits = this.#traits.get(one.limit);
+      if (!one.reserve && one.cost > 0 && isRefundable(traits)) Object.assign(one, {reserve: !isStrictQuota(traits), [REFUNDABLE]: true});
     }
     if (gatedRequests.areWanted && raw?.req) await this.#reception.introduce(request, raw, wanted.find(({priority}) => priority)?.priority);
     const asked = performance.now();
     const decisions = !fits ? NEVER : await this.#decide(wanted).catch((error) => this.#undecided(error, wanted));
+    if (!decisions.admitted) this.noteRefusal(raw);
     if (decisions.admitted && wasOpen && raw?.writableEnded) return this.#callOff(counting, decisions);
     const isLetIn = decisions.admitted && !decisions.decided; // its own report comes when it ends
     if (!isLetIn && (this.#serverless || isMadeUp(raw?.req))) await this.#client.flush?.();
-    for (const {limit, key} of wanted) {
-      if (decisions.admitted && (routeLimits.exist || key === '-')) this.#quotas.learn(limit, decisions.headers?.['RateLimit-Policy']);
+    for (const [i, {limit, key}] of wanted.entries()) {
+      const traits = /** @type {import('./limits').Tracked | undefined} */ (decisions.results?.[i])?.[TRAITS];
+      if (traits) this.#traits.set(limit, traits);
       if (key === '-' && !this.#keyless.has(limit)) this.#warnOfMissingKey(limit);
     }
     const isBusy = !decisions.admitted && decisions.reason === BUSY; // this server is full, not the visitor's quota
@@ -172,33 +177,19 @@ class Gate {
     if (!decisions.admitted) return {headers, refusal: await this.refusals.of(request, decisions, headers)};
     // A node admits from its share at once, so the answer has waited for this process. Other decisions take time of their own.
     const begun = decisions.results.every(({source}) => source === 'local') ? asked : undefined;
-    const ends = decisions.results.map((one, i) => raw && this.#client.begin?.(counting[i].name, one, begun));
-    if (ends.some(Boolean)) {
-      decisions.results.forEach(({wantsReport}, i) => wantsReport && this.#adaptive.add(counting[i].name));
-      // The refusal of a later limiter is no outcome.
-      const outcomeOf = (/** @type {import('./calls').Outcome} */ seen) =>
-        (isRefusedLater(raw) || response.getHeader?.('Brigade-Reason') === BUSY ? 'ignore' : seen);
-      if (ends.some((end) => end?.firstByte)) {
-        watchHead(raw, this.#client.overloadStatuses, (seen) => ends.forEach((end) => end?.firstByte?.(outcomeOf(seen))));
-      }
-      const renewals = decisions.results.map((one, i) =>
-        (one.reservation ? new Renewal(this.#client, counting[i].name, {key: wanted[i].key, priority: wanted[i].priority}, one) : undefined));
-      const watchers = ends.map((end, i) => ({
-        needsCost: counting[i].used !== undefined,
-        end: async (/** @type {import('./calls').Outcome} */ seen) => {
-          const outcome = outcomeOf(seen);
-          renewals[i]?.end();
-          const cost = isRefusedLater(raw) ? Promise.resolve(0) : this.#used(counting[i], request, response, raw.statusCode);
-          const settlement = cost.then((used) => end?.(outcome, used));
-          if (wanted[i].key && decisions.results[i].reservation) freeing.note(wanted[i], settlement);
-          await settlement;
-        },
-      }));
-      const flush = () => (isLetIn || isRefusedLater(raw)) && this.#client.flush?.();
-      watchResponse(raw, {graceMs: this.#graceMs, overloaded: this.#client.overloadStatuses, serverless: this.#serverless, flush}, watchers);
+    /** @type {import('./tracking').Admission[]} */
+    const admissions = [];
+    for (const [i, decision] of raw ? decisions.results.entries() : []) {
+      const end = this.#client.begin?.(counting[i].name, decision, begun);
+      if (end) admissions.push({limit: counting[i], wanted: wanted[i], decision, end});
+      if (end && decision.wantsReport) this.#adaptive.add(counting[i].name);
     }
+    if (admissions.length > 0) this.#tracker.follow({request, response, raw}, admissions, isLetIn);
     return {headers};
   }
+
+  /** @type {(raw: import('node:http').ServerResponse) => void} before `refusal` runs, which may fail or end the response */
+  noteRefusal() {}
 
   /**
    * @param {Limit[]} counting
@@ -258,28 +249,10 @@ class Gate {
     return others;
   }
 
-  /**
-   * Throws nothing: the slot must be freed, also if a handler that failed has left no cost.
-   * @param {Limit} limit
-   * @param {any} request
-   * @param {any} response
-   * @param {number} status
-   */
-  async #used(limit, request, response, status) {
-    const untold = limit.used && status >= 300 && status < 500 ? 0 : undefined; // the framework may have answered without a handler
-    try {
-      const used = await limit.used?.(request, response);
-      return used === undefined || used === null ? untold : checked(used);
-    } catch (error) {
-      if (untold === undefined) this.#complain(`\`used\` failed, so the reserved cost counts: ${error}`);
-      return untold;
-    }
-  }
-
   /** @param {string} name */
   #warnOfMissingKey(name) {
     this.#keyless.add(name);
-    this.#warnings.say(`limit ${name}: requests without a key share one ${this.#quotas.has(name) ? 'quota' : 'bucket'}, `
+    this.#warnings.say(`limit ${name}: requests without a key share one ${this.#traits.get(name)?.kind === 'quota' ? 'quota' : 'bucket'}, `
       + 'and are all refused once it is used up: authenticate before the limiter, or skip them');
   }
 
@@ -297,23 +270,19 @@ class RouteGate extends Gate {
     routeLimits.exist = true;
   }
 
+  /** @type {Gate['noteRefusal']} */
+  noteRefusal(raw) {
+    routeLimits.refused.add(raw);
+  }
+
   /** @type {Gate['judge']} */
   async judge(request, response, raw) {
     const verdict = await super.judge(request, response, raw);
-    if (verdict.refusal) routeLimits.refused.add(raw);
     for (const name of ['RateLimit', 'RateLimit-Policy']) {
       if (verdict.headers[name] && response.getHeader(name)) verdict.headers[name] = `${response.getHeader(name)}, ${verdict.headers[name]}`;
     }
     return verdict;
   }
-}
-
-/**
- * Whether a route's limit has refused the request, or a pool's gate has and the handler could not do without.
- * @param {import('node:http').ServerResponse} raw
- */
-function isRefusedLater(raw) {
-  return routeLimits.refused.has(raw) || (gatedRequests.byResponse.get(raw)?.isRefused && raw.statusCode >= 400);
 }
 
 /**
@@ -353,23 +322,16 @@ async function keyOf({key}, request) {
  * @param {Awaited<ReturnType<typeof keyOf>>} key
  * @param {any} request
  */
-async function requestOf({name, cost = 1, priority, used}, key, request) {
+async function requestOf(limit, key, request) {
+  const {name, cost = 1, priority} = limit;
   return {
     limit: name,
     key,
-    cost: checked(typeof cost === 'function' ? await cost(request) : cost),
+    cost: checkedCost(typeof cost === 'function' ? await cost(request) : cost),
     priority: typeof priority === 'function' ? await priority(request) : priority,
-    reserve: used !== undefined,
+    reserve: takesReports(limit),
+    [TRAITS]: true,
   };
-}
-
-/**
- * A node would reject any other, and the visitor, who may have chosen it, would pass.
- * @param {unknown} cost
- */
-function checked(cost) {
-  if (typeof cost === 'number' && cost >= 0 && cost <= COST_MAX) return cost;
-  throw new RangeError('brigade: expected a cost from 0 to 1e12');
 }
 
 exports.Gate = Gate;

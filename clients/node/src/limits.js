@@ -2,12 +2,75 @@
 // What a client has learned about its limits from their decisions. Does no I/O.
 
 const LIMITS_MAX = 4096; // CL.THROTTLE makes a limit of every set of numbers; beyond this many, all are forgotten
+const TRUSTED_MS = 10_000; // after which a limit's traits are asked for again
+
+// As an option of an acquire, it asks for the limit's traits. The admissions of that limit then have them under this name.
+const TRAITS = Symbol('brigade.traits');
+
+/**
+ * @typedef {object} Traits
+ * @property {'rate' | 'sliding' | 'quota' | 'none'} kind
+ * @property {'strict' | 'regional' | 'shared'} mode
+ * @property {number} windowMs in which its burst refills
+ * @property {number} holdMs 0 without slots
+ * @property {boolean} charges a cost above the estimate
+ * @property {boolean} isBlocked only keys with terms of their own pass
+ */
+/** @typedef {import('./client').Decision<any> & {[TRAITS]?: Traits} & import('./local_rates').Settling} Tracked */
+
+/**
+ * @param {any[]} answer of one limit
+ * @returns {Traits | undefined}
+ */
+function traitsIn(answer) {
+  const [kind, mode, windowMs, holdMs, charges, isBlocked] = answer[10] ?? [];
+  return kind && {kind, mode, windowMs, holdMs, charges: charges === 1, isBlocked: isBlocked === 1};
+}
 
 class Limits {
-  /** @type {Map<string, boolean>} whether a limit has `window`, which only the answer to a report tells */
-  quotas = new Map();
-  /** @type {Map<string, {source?: string, withoutSlots?: boolean}>} */
+  /** @type {Map<string, {source?: string, withoutSlots?: boolean, traits?: Traits, traitsDue?: number}>} */
   #known = new Map();
+
+  /** @param {string} name */
+  #of(name) {
+    let limit = this.#known.get(name);
+    if (!limit) {
+      if (this.#known.size >= LIMITS_MAX) this.#known.clear();
+      this.#known.set(name, limit = {});
+    }
+    return limit;
+  }
+
+  /**
+   * From now on, its traits are kept up to date.
+   * @param {string} name
+   */
+  track(name) {
+    this.#of(name).traitsDue ??= 0;
+  }
+
+  /**
+   * @param {{limit: string}[]} parts
+   * @param {number} now
+   */
+  needsTraits(parts, now) {
+    return parts.some(({limit}) => now >= (this.#known.get(limit)?.traitsDue ?? Infinity));
+  }
+
+  /**
+   * @param {string} name
+   * @param {Traits} traits
+   * @param {number} now
+   */
+  learn(name, traits, now) {
+    const limit = this.#known.get(name);
+    if (limit?.traitsDue !== undefined) Object.assign(limit, {traits, traitsDue: now + TRUSTED_MS});
+  }
+
+  /** @param {string} name */
+  traitsOf(name) {
+    return this.#known.get(name)?.traits;
+  }
 
   /**
    * @param {string} name
@@ -15,11 +78,7 @@ class Limits {
    * @param {boolean | undefined} showsSlot whether an admission of this request has a reservation only if it took a slot
    */
   note(name, {source, admitted, reservation}, showsSlot) {
-    let limit = this.#known.get(name);
-    if (!limit) {
-      if (this.#known.size >= LIMITS_MAX) this.#known.clear();
-      this.#known.set(name, limit = {});
-    }
+    const limit = this.#of(name);
     if (source !== 'borrowed' && source !== 'shadow') limit.source = source; // those do not tell the limit's kind
     if (showsSlot && admitted) limit.withoutSlots = !reservation;
   }
@@ -35,14 +94,11 @@ class Limits {
   }
 
   /** @param {string} name */
-  isStrictQuota(name) {
-    return this.isStrict(name) && this.quotas.get(name) === true;
-  }
-
-  /** @param {string} name */
   mayHaveSlots(name) {
     return !this.#known.get(name)?.withoutSlots && !this.isSpread(name);
   }
 }
 
 exports.Limits = Limits;
+exports.TRAITS = TRAITS;
+exports.traitsIn = traitsIn;

@@ -1,19 +1,25 @@
 'use strict';
-// The token buckets by which a process limits its own calls when no node decides. Does no I/O.
+// The rates by which a process limits its own calls when no node decides. Does no I/O.
+const {isCost} = require('./costs');
 const {Fifo} = require('./fifo');
 const {keyName} = require('./keys');
+const {Bucket, ROUNDING, Window} = require('./local_buckets');
 
 const KEYS_MAX = 10_000; // of one limit that have a bucket, and as many that have terms of their own
 const RATE = /^(\d+(?:\.\d+)?)(k?)(?: ?\/ ?| per | every )(\d*) ?(ms|s|m|h|d|w|(?:sec|second|min|minute|hr|hour|day|week)s?)$/;
 const PERCENT = /^(\d{1,6}(?:\.\d+)?) ?%$/;
 /** @type {Record<string, number>} */
 const UNIT_MS = {ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000}; // by the first letter, except for ms
-const ROUNDING = 1e-9; // of a token, which sums of fractions may lack
+
+// A method of an admission without a reservation, which gets the cost of its settlement. Undefined: the estimate stands.
+const SETTLE_LOCALLY = Symbol('brigade.settleLocally');
 
 /**
- * @typedef {{limit: string, key: string | Buffer, cost: number}} Part
+ * @typedef {{limit: string, key: string | Buffer, cost: number, reserve?: boolean}} Part
  * @typedef {number[]} Terms a burst, and tokens per second
- * @typedef {{source: 'client', remaining: number}} Mark
+ * @typedef {import('./limits').Traits} Traits
+ * @typedef {{[SETTLE_LOCALLY]?: (cost?: number) => void}} Settling
+ * @typedef {{source: 'client', remaining: number} & Settling} Mark
  * @typedef {{refusedBy: string, reason: 'empty' | 'too_costly', retryAfterMs: number}} Refusal
  */
 
@@ -45,11 +51,13 @@ class Latest extends Map {
 }
 
 class LocalRate {
-  /** @type {Latest<{tokens: number, at: number}>} */
+  /** @type {Latest<Bucket | Window>} */
   buckets = new Latest();
   /** @type {Terms | undefined} a percentage needs the limit's terms first */
   usual;
   #share;
+  /** @type {Traits | undefined} */
+  #traits;
   #ofLimit = [1, 1]; // this and those of the keys are as the nodes have told them
   /** @type {Latest<Terms>} */
   #ofKeys = new Latest();
@@ -71,11 +79,15 @@ class LocalRate {
   /**
    * @param {string} name
    * @param {number[]} told the key's terms, and the limit's
+   * @param {Traits} [traits]
    */
-  learn(name, told) {
-    this.#ofLimit = told.slice(2);
+  learn(name, told, traits = this.#traits) {
+    // A limit that passes only keys with their own terms tells those twice. The smallest stand for the limit's.
+    const keepsSmaller = traits?.isBlocked && this.#traits?.isBlocked;
+    this.#ofLimit = told.slice(2).map((one, i) => (keepsSmaller ? Math.min(one, this.#ofLimit[i]) : one));
+    this.#traits = traits;
     if (this.#share) this.usual = this.#ofLimit.map((one) => this.#share * one);
-    if (told[0] === told[2] && told[1] === told[3]) this.#ofKeys.delete(name);
+    if (told[0] === told[2] && told[1] === told[3] && !traits?.isBlocked) this.#ofKeys.delete(name);
     else this.#ofKeys.set(name, told);
   }
 
@@ -87,10 +99,30 @@ class LocalRate {
   refilled(name, now) {
     const own = this.#ofKeys.get(name) ?? this.#ofLimit;
     const [scaled, perSecond] = (this.usual ?? []).map((usual, i) => usual * (own[i] / this.#ofLimit[i]));
-    const [size, tokenMs] = [Math.max(1, scaled), 1000 / perSecond];
-    const bucket = this.buckets.get(name) ?? {tokens: size, at: now};
+    const [Kind, kept] = [this.#traits?.kind === 'sliding' ? Window : Bucket, this.buckets.get(name)];
+    const bucket = kept instanceof Kind ? kept : new Kind();
     this.buckets.set(name, bucket);
-    return Object.assign(bucket, {tokens: Math.min(size, bucket.tokens + (now - bucket.at) / tokenMs), at: now, size, tokenMs});
+    bucket.refill(Math.max(1, scaled), 1000 / perSecond, now);
+    return bucket;
+  }
+
+  /**
+   * Takes the cost, and returns the function that settles it, once. A fixed cost can only be taken back in full.
+   * @param {Part} part
+   * @param {Bucket | Window} bucket
+   * @returns {(used?: number) => void}
+   */
+  take({key, cost, reserve}, bucket) {
+    const entry = bucket.take(cost);
+    let isOpen = true;
+    return (used) => {
+      const counts = isOpen && isCost(used) && (reserve || used === 0);
+      isOpen = false;
+      if (!counts) return;
+      const current = this.refilled(keyName(key), performance.now());
+      if (used < cost && current === bucket) current.giveBack(cost - used, entry); // otherwise the key was reset or forgotten
+      else if (used > cost && this.#traits?.charges !== false) current.take(used - cost);
+    };
   }
 }
 
@@ -116,14 +148,12 @@ class LocalRates {
   }
 
   /**
-   * @param {Part[]} parts
-   * @param {any[]} answer
+   * @param {Part} part
+   * @param {string[] | null} terms as a node tells them
+   * @param {Traits} [traits]
    */
-  learn(parts, answer) {
-    if (this.#rates.size === 0) return;
-    for (const [i, one] of (Array.isArray(answer[4]) ? answer[4] : [answer]).entries()) {
-      if (one[9]) this.#rateOf(parts[i].limit)?.learn(keyName(parts[i].key), one[9].map(Number));
-    }
+  learn({limit, key}, terms, traits) {
+    if (terms) this.#rateOf(limit)?.learn(keyName(key), terms.map(Number), traits);
   }
 
   /** @param {Part} part */
@@ -143,16 +173,28 @@ class LocalRates {
       const rate = this.#rateOf(limit);
       if (!rate?.usual) return undefined;
       const bucket = rate.refilled(keyName(key), now);
-      const ms = cost >= 0 && cost <= bucket.size + ROUNDING ? (cost - bucket.tokens - ROUNDING) * bucket.tokenMs : Infinity;
+      const ms = cost >= 0 && cost <= bucket.size + ROUNDING ? bucket.waitMs(cost) : Infinity;
       if (ms > longest) [longest, refusedBy] = [ms, limit];
       return bucket;
     });
-    for (const [i, bucket] of buckets.entries()) if (bucket && longest === 0) bucket.tokens -= parts[i].cost;
-    /** @type {(Mark | undefined)[]} */
-    const marks = buckets.map((bucket) => bucket && {source: 'client', remaining: Math.max(0, Math.floor(bucket.tokens + ROUNDING))});
+    const marks = buckets.map((bucket, i) => {
+      if (!bucket) return undefined;
+      const settling = longest === 0 && {[SETTLE_LOCALLY]: this.#rateOf(parts[i].limit)?.take(parts[i], bucket)};
+      return /** @type {Mark} */ ({source: 'client', remaining: Math.max(0, Math.floor(bucket.tokens + ROUNDING)), ...settling});
+    });
     if (longest === 0) return {marks};
     if (longest === Infinity) return {marks, refusal: {refusedBy, reason: 'too_costly', retryAfterMs: -2}};
     return {marks, refusal: {refusedBy, reason: 'empty', retryAfterMs: Math.ceil(longest)}};
+  }
+
+  /**
+   * Takes a cost that was used already, also below zero.
+   * @param {Part} part
+   * @param {number} now
+   */
+  charge({limit, key, cost}, now) {
+    const rate = this.#rateOf(limit);
+    if (rate?.usual && cost > 0) rate.refilled(keyName(key), now).take(cost);
   }
 
   /**
@@ -165,3 +207,4 @@ class LocalRates {
 }
 
 exports.LocalRates = LocalRates;
+exports.SETTLE_LOCALLY = SETTLE_LOCALLY;

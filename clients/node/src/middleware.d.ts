@@ -8,7 +8,9 @@ export interface Limit {
   key?: OfRequest<Key | string[] | null | undefined>;
   cost?: number | OfRequest<number>;
   priority?: string | OfRequest<string | undefined>;
-  /** The real cost, when the response has ended. `cost` is then reserved. A 3xx or 4xx without a real cost is free. */
+  /** `cost` is an estimate, and the handler reports the real cost by setUsed(). A 3xx or 4xx without a real cost is free. */
+  reserve?: boolean;
+  /** The real cost, when the response has ended. If it returns none, the last report counts. It implies `reserve`. */
   used?: (request: any, response: any) => number | undefined | Promise<number | undefined>;
   /** What this limit does not count, as in the middleware's own `skip`. */
   skip?: Skip | Skip[];

@@ -1,7 +1,8 @@
 'use strict';
 // Lets an application's own `acquire` decide for a middleware: that of a subclass, a wrapper, a patch or a stub.
 const {ARRIVAL} = require('./arrivals');
-const {REFUNDABLE} = require('./route_limits');
+const {TRAITS} = require('./limits');
+const {REFUNDABLE} = require('./refunds');
 
 /**
  * @typedef {import('./client').Client} Client
@@ -24,7 +25,7 @@ async function acquireOne(client, request) {
   // A mock has every method, but only those that its test has set up give an answer.
   const answer = all && !SHIPPED.has(all) && await client.acquireAll([request]);
   const options = {key: request.key, ...(request.reserve && {reserve: true}), ...(ARRIVAL in request && {[ARRIVAL]: request[ARRIVAL]}),
-    ...(REFUNDABLE in request && {[REFUNDABLE]: true})};
+    ...(REFUNDABLE in request && {[REFUNDABLE]: true}), [TRAITS]: true};
   return answer || asDecisions(request.limit, await client.acquire(request.limit, options));
 }
 

@@ -6,7 +6,7 @@ const {gatedRequests, wantRequests} = require('./gated_requests');
 const {keyName} = require('./keys');
 const {PoolBusy, shieldProcess} = require('./pool_busy');
 const {PoolQueue, Visit} = require('./pool_queue');
-const {routeLimits} = require('./route_limits');
+const {routeLimits} = require('./refunds');
 
 const NAME_MAX = 64; // bytes
 const TIMER_MAX_MS = 2 ** 31 - 1;

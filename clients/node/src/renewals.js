@@ -1,95 +1,137 @@
 'use strict';
-// Renews the slot of a call for as long as the call runs.
+// Renews the reservations and slots of calls for as long as these run, and tells the limit their costs so far.
 const {clearTimeout, setTimeout} = require('node:timers');
+const {isCost} = require('./costs');
+const {TRAITS} = require('./limits');
 
 /** @typedef {import('./client').Client} Client */
-/** @typedef {import('./client').Decision} Decision */
+/** @typedef {import('./limits').Tracked} Decision */
 
-const FIRST_MS = 250; // until the first renewal, whose answer tells the limit's `hold`
-const TRUSTED_MS = 10_000; // for which that answer lets other slots wait longer
+// Tests lower these. `reportMs` is for a call's first report, without which a killed program would be billed its estimate.
+const PACE = {renewingMs: 30_000, reportMs: 1000};
+const TICK_MS = 50; // at least, between looks at all calls
 
-/** @type {WeakMap<Client, Map<string, {firstMs: number, at: number}>>} what each client was told of its limits */
-const told = new WeakMap();
+/** @type {WeakMap<Client, Schedule>} */
+const schedules = new WeakMap();
 
-class Renewal {
-  #client;
-  #limit;
-  #free;
-  #first;
-  /** @type {Decision | undefined} */
-  #slot;
-  #holdMs = 10 * FIRST_MS;
-  #ended = false;
+// A client's running calls share one timer, which a short call does not touch.
+class Schedule {
+  /** @type {Set<Renewal>} */
+  running = new Set();
+  #wakesAt = Infinity;
   /** @type {NodeJS.Timeout | undefined} */
   #timer;
+
+  /** @param {number} due */
+  wakeBy(due) {
+    if (due >= this.#wakesAt) return;
+    clearTimeout(this.#timer);
+    this.#wakesAt = due;
+    this.#timer = setTimeout(() => this.#tick(), Math.max(TICK_MS, due - performance.now())).unref();
+  }
+
+  #tick() {
+    const now = performance.now();
+    let next = this.#wakesAt = Infinity;
+    for (const renewal of this.running) {
+      if (renewal.due <= now) renewal.start();
+      else next = Math.min(next, renewal.due);
+    }
+    this.wakeBy(next);
+  }
+}
+
+class Renewal {
+  /** @type {number | undefined} the last report */
+  cost;
+  due = Infinity;
+  #client;
+  #schedule;
+  #asked;
+  #first;
+  #isSlot;
+  /** @type {Decision | undefined} the first, or a slot that replaces it */
+  #held;
+  #everyMs;
+  #reportDue = Infinity; // of a first report that no renewal has carried
   /** @type {Promise<void> | undefined} */
   #stepping;
 
   /**
    * @param {Client} client
-   * @param {string} limit
-   * @param {import('./client').Asked} asked the call's key and priority
-   * @param {Decision} decision
+   * @param {import('./client').Asked & {limit: string}} asked
+   * @param {Decision} decision with a reservation, or an undecided call
    */
-  constructor(client, limit, asked, decision) {
+  constructor(client, asked, decision) {
+    const holdMs = decision.reservation && decision[TRAITS]?.holdMs;
     this.#client = client;
-    this.#limit = limit;
-    this.#free = {...asked, cost: 0};
-    this.#first = this.#slot = decision;
-    const known = told.get(client)?.get(limit);
-    this.#stepIn(known && performance.now() - known.at < TRUSTED_MS ? known.firstMs : FIRST_MS);
+    this.#asked = asked;
+    this.#first = this.#held = decision;
+    this.#isSlot = Boolean(holdMs);
+    this.#everyMs = Math.min((holdMs || Infinity) / 3, PACE.renewingMs);
+    this.#schedule = schedules.getOrInsertComputed(client, () => new Schedule());
+    this.#schedule.running.add(this);
+    this.#setDue(performance.now() + this.#everyMs);
   }
 
-  // The call settles its first slot itself. Never rejects.
+  /** @param {unknown} cost the call's total so far. A node would reject a renewal with a wrong one. */
+  report(cost) {
+    if (!isCost(cost)) return;
+    if (this.cost === undefined) this.#reportDue = performance.now() + PACE.reportMs;
+    this.cost = cost;
+    if (!this.#stepping && this.#schedule.running.has(this)) this.#setDue(this.due);
+  }
+
+  // The call settles its first reservation itself. Never rejects.
   async end() {
-    this.#ended = true;
-    clearTimeout(this.#timer);
-    if (!this.#stepping) return;
-    await this.#stepping;
-    if (this.#slot && this.#slot !== this.#first) await this.#client.begin(this.#limit, this.#slot)?.('ignore', 0);
+    this.#schedule.running.delete(this);
+    if (this.#stepping) await this.#stepping;
+    if (this.#held && this.#held !== this.#first) await this.#client.begin(this.#asked.limit, this.#held)?.('ignore', 0);
   }
 
-  /** @param {number | undefined} ms */
-  #stepIn(ms) {
-    if (ms === undefined || this.#ended) return;
-    this.#timer = setTimeout(() => {
-      this.#stepping = this.#step().then((next) => this.#stepIn(next));
-    }, ms).unref();
+  start() {
+    this.due = this.#reportDue = Infinity;
+    this.#stepping = this.#step().then((ms) => {
+      this.#stepping = undefined;
+      this.#setDue(performance.now() + ms);
+    });
   }
 
-  /** @returns {Promise<number | undefined>} the time until the next step, unless there is nothing to renew */
+  /** @param {number} due */
+  #setDue(due) {
+    this.due = Math.min(due, this.#reportDue);
+    this.#schedule.wakeBy(this.due);
+  }
+
+  /** @returns {Promise<number>} the time until the next step */
   async #step() {
     try {
-      const holdMs = this.#slot ? await this.#client.renew(this.#slot) : await this.#replace();
-      if (holdMs) {
-        this.#holdMs = holdMs;
-        this.#noteHold(holdMs);
-        return holdMs / 3;
-      }
+      const lastsMs = this.#held ? await this.#client.renew(this.#held, this.#held === this.#first ? this.cost : undefined) : await this.#replace();
+      if (!lastsMs) return this.#everyMs / 3;
+      this.#everyMs = Math.min(lastsMs / 3, PACE.renewingMs);
     } catch (error) {
-      // Otherwise it is no slot, or the limit is deleted.
-      if (/** @type {{code?: string}} */ (error).code !== 'GONE') return this.#noteHold(Infinity);
-      if (!this.#ended) console.error(`brigade: limit ${this.#limit}: a call has lost its slot, and takes the next free one`);
-      this.#slot = undefined;
+      if (/** @type {{code?: string}} */ (error).code === 'GONE') return this.#lose();
     }
-    return this.#holdMs / 10;
+    return this.#everyMs;
   }
 
-  /**
-   * @param {number} ms
-   * @returns {undefined}
-   */
-  #noteHold(ms) {
-    told.getOrInsertComputed(this.#client, () => new Map()).set(this.#limit, {firstMs: Math.min(ms / 3, TRUSTED_MS), at: performance.now()});
+  #lose() {
+    const {running} = this.#schedule;
+    if (!this.#isSlot) running.delete(this);
+    if (running.has(this)) console.error(`brigade: limit ${this.#asked.limit}: a call has lost its slot, and takes the next free one`);
+    this.#held = undefined;
+    return this.#everyMs / 3;
   }
 
   // It peeks first, because refusals count towards a ban.
   async #replace() {
-    const peeked = await this.#client.peek(this.#limit, this.#free);
-    if (!peeked.decided || !peeked.admitted || this.#ended) return;
-    const taken = await this.#client.acquire(this.#limit, this.#free);
-    this.#slot = taken.reservation ? taken : undefined;
+    const {limit, key, priority} = this.#asked;
+    const peeked = await this.#client.peek(limit, {key, priority, cost: 0});
+    if (!peeked.decided || !peeked.admitted || !this.#schedule.running.has(this)) return;
+    const taken = await this.#client.acquire(limit, {key, priority, cost: 0});
+    this.#held = taken.reservation ? taken : undefined;
   }
 }
 
-module.exports = {Renewal};
+exports.PACE = PACE;
+exports.Renewal = Renewal;

@@ -140,6 +140,16 @@ function failInstead(res, headers) {
 }
 
 /**
+ * An error handler may set `statusCode` after the head was sent, so a stream that breaks must be judged by that.
+ * @param {any} res a ServerResponse
+ * @returns {number}
+ */
+function sentStatus(res) {
+  if (typeof res._header === 'string' && res._header) return Number(res._header.slice('HTTP/1.1 '.length, 'HTTP/1.1 200'.length));
+  return res.stream?.sentHeaders?.[':status'] ?? res.statusCode;
+}
+
+/**
  * Whether the server has handed its socket over, as for a WebSocket. Its handler writes to that, and not to the response.
  * @param {any} request
  */
@@ -155,4 +165,4 @@ function isMadeUp(request) {
   return request !== undefined && !(request.socket instanceof Socket) && request.httpVersionMajor !== 2;
 }
 
-module.exports = {failInstead, isMadeUp, isUpgrade, replaceFailure, watchHead, watchResponse};
+module.exports = {failInstead, isMadeUp, isUpgrade, replaceFailure, sentStatus, watchHead, watchResponse};

@@ -11,6 +11,7 @@ const {RareWarning} = require('./warnings');
  *   isRejected?: boolean, local?: any}} Request `isRejected`: a middleware has logged its error
  */
 
+const RETRY_MAX_MS = 5000; // of a local refusal, since the nodes may be back by then
 // An option of a request: an adapter sends it, as the store of a limiter library.
 const AS_STORE = Symbol('brigade.asStore');
 
@@ -51,6 +52,7 @@ class Undecided {
     const {parts, signal, stop} = request;
     const {marks, refusal} = request.local ?? this.rates.take(parts && this.hasRate(request) ? parts : [], performance.now());
     request.isOverRate = refusal !== undefined;
+    if (parts && isCharge(request)) this.rates.charge(parts[0], performance.now());
     const calls = parts && this.serves(request) ? this.#serve(parts, begun, attempts.pop()) : [];
     if (signal?.aborted) throw signal.reason;
     const usual = this.#client.undecided();
@@ -58,8 +60,8 @@ class Undecided {
     const decision = isLocal || request.undecided || stop?.isStopped ? {...usual, admitted: this.#admits(request)} : usual;
     if (!stop?.isStopped && !request.isRejected) this.#warn(isLocal ? 'held to their local rates' : decision.admitted ? 'admitted' : 'refused');
     if (!refusal) return {decision, results: calls.map((call, i) => ({...decision, ...marks[i], call}))};
-    const {refusedBy, ...why} = refusal;
-    return {decision: {...decision, ...marks[0], ...why}, results: [], refusedBy};
+    const {refusedBy, reason, retryAfterMs} = refusal;
+    return {decision: {...decision, ...marks[0], reason, retryAfterMs: Math.min(retryAfterMs, RETRY_MAX_MS)}, results: [], refusedBy};
   }
 
   /** @param {Request} request */

@@ -18,6 +18,14 @@ async function until(t, condition) {
 // The tokens that the node has for the test's key.
 const left = async (t, limit) => (await observer.peek(limit, {key: t.name})).remaining;
 
+// Closing sends whatever the client still has to tell.
+async function expectLeft(t, client, wanted) {
+  for (const isClosed of [false, true]) {
+    if (isClosed) await client.close();
+    for (const [limit, tokens] of Object.entries(wanted)) await until(t, async () => await left(t, limit) === tokens);
+  }
+}
+
 // A client whose `commands` pass a relay. While that `isDown`, it closes connections. `meddle` gets each command and may delay it.
 // It may return a reply in place of the node's, or 'lose' to drop the node's.
 async function relayed(t, options = {}) {
@@ -41,7 +49,11 @@ async function relayed(t, options = {}) {
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const client = new Client(`127.0.0.1:${server.address().port}`, {timeoutMs: 60_000, ...options});
-  t.after(() => client.close().then(() => void server.close()));
+  t.after(async () => {
+    relay.isDown = false;
+    await client.close();
+    server.close();
+  });
   return {client, relay};
 }
 
@@ -80,4 +92,4 @@ async function statuses(visit, count, query = '') {
   return found;
 }
 
-module.exports = {FRAMEWORKS, PATIENT, left, rawOf, relayed, site, statuses, until};
+module.exports = {FRAMEWORKS, PATIENT, expectLeft, left, rawOf, relayed, site, statuses, until};

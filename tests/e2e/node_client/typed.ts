@@ -4,9 +4,9 @@ import {rateLimit as libraryLimit} from 'express-rate-limit';
 import fastify, {FastifyRequest} from 'fastify';
 import * as flexible from 'rate-limiter-flexible';
 import {Client, Decision, Options, PoolBusy, RefusedError, addressKey} from 'brigade-client';
-import {rateLimit, routeLimit} from 'brigade-client/express';
+import {rateLimit, routeLimit, setUsed} from 'brigade-client/express';
 import {BrigadeStore} from 'brigade-client/express-rate-limit';
-import {rateLimit as hook, routeLimit as routeHook} from 'brigade-client/fastify';
+import {rateLimit as hook, routeLimit as routeHook, setUsed as setCost} from 'brigade-client/fastify';
 import {brigadeLimiter} from 'brigade-client/rate-limiter-flexible';
 
 const client = new Client('127.0.0.1:7421', {undecided: 'refuse', localRates: {web: '100/m'}});
@@ -18,6 +18,10 @@ app.get('/:id', routeLimit({client, limit: 'web', key: (req: Request) => req.hea
 
 const limit = hook({client, limits: [{name: 'web', key: (request: FastifyRequest) => request.ip, cost: 0.5}]});
 fastify().addHook('onRequest', limit).get('/', {preHandler: routeHook({client, limit: 'web'})}, async () => 'hello');
+
+app.use(rateLimit({client, xRateLimit: 'unix', limits: [{name: 'llm', reserve: true, suffix: '-tokens'}, {name: 'cents', headers: false}]}));
+app.get('/', (req) => setUsed(req, 'llm', 5));
+fastify().get('/', async (request) => setCost(request, 'llm', 5));
 
 brigadeLimiter(flexible, {client, points: 5, duration: 60});
 
@@ -46,6 +50,7 @@ export function gated(pool: object): Promise<number> {
 
 export async function work(signal: AbortSignal): Promise<number> {
   const decision = await client.acquire('llm', {key: 'alice', cost: 0.5, reserve: true});
+  await client.renew(decision, 0.1);
   await client.settle(decision, 0.25, {outcome: 'ok'});
   // @ts-expect-error: the types are not `any`
   await client.acquire('llm', {cost: 'much'});
