@@ -109,6 +109,12 @@ def test_a_hidden_limit_still_names_its_refusal(relays: Relays) -> None:
         assert [sorted(limiter._judge(None, "/").headers) for _ in range(2)] == [[], ["Brigade-Limit", "Brigade-Reason", "Retry-After"]]
 
 
+def test_a_free_request_passes_a_quota_that_is_used_up(relays: Relays, nodes: list[Node]) -> None:
+    decided(nodes[0], {"limit": "quota", "key": (key := next(KEYS)), "cost": 100})
+    with Client(relays.addresses, timeout_ms=PATIENT_MS) as client:
+        assert HttpLimit(client, limits=[Limit("quota", lambda _: key, cost=0)])._judge(None, "/").status is None
+
+
 @pytest.mark.parametrize("suffix", ["", "tokens", "-", "-a b", "-a\r\n", "-" + "a" * 33])
 def test_a_wrong_suffix_is_an_error(suffix: str) -> None:
     with pytest.raises(ValueError, match="suffix"):
@@ -120,12 +126,12 @@ def test_a_stream_renews_its_reservations_with_the_cost_so_far(site: str, relays
     user, end = next(KEYS), tmp_path / "end"
     with serving(site, relays, INTERVAL="0.1") as visit, concurrent.futures.ThreadPoolExecutor() as pool, contextlib.ExitStack() as stack:
         stack.callback(end.touch)
-        reply = pool.submit(visit, f"/?used=30&last=25&until={end}", x_user=user)
+        reply = pool.submit(visit, f"/?used=30&last=45&until={end}", x_user=user)
         until(lambda: [words[2:] for words in sent(relays, "RENEW")].count(["30"]) >= 3, "it is renewed")
         await_left(nodes[0], user, words=70)
         end.touch()
         assert reply.result().status == 200
-        await_left(nodes[0], user, words=75, money=99)
+        await_left(nodes[0], user, words=55, money=99)
 
 
 @pytest.mark.parametrize("kind", [Client, AsyncClient])

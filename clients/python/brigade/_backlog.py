@@ -22,7 +22,7 @@ REPEATED = 1.0  # seconds after which a command that failed is sent again
 NO_QUOTA = 1.0  # seconds for which the answer `no_quota` stands for later calls, too
 WAITS_MAX = 3  # responses of a serverless function that one job may hold up
 BYTES_MAX = 32 << 20
-JOB_BYTES = 512  # besides a key and an id
+JOB_BYTES = 512  # besides a key, an id or a reservation
 UNSENT = Failure("UNAVAILABLE")
 
 
@@ -146,7 +146,7 @@ class Backlog:
         return len(self._jobs)
 
     def settle(self, words: list[object], now: float, *, is_repeat: bool) -> None:
-        self._add(Job(now, words, is_repeat=is_repeat), now)
+        self._add(Job(now, words, JOB_BYTES + len(str(words[1])), is_repeat=is_repeat), now)
 
     def give_up(self, attempt: Attempt, now: float, served: bool) -> list[str]:
         """Returns the names of the calls, for hold() and end()."""

@@ -209,7 +209,7 @@ class HttpLimit(RefusalPages):
             key = None if key is None and not limit.key else key_bytes(key or "-") or b"-"
             cost = (yield limit.cost(request)) if callable(limit.cost) else limit.cost
             priority = (yield limit.priority(request)) if callable(limit.priority) else limit.priority
-            wanted.append({"limit": limit.name, "key": key, "cost": _checked(cost), "priority": priority, "reserve": self._reserve_of(limit)})
+            wanted.append({"limit": limit.name, "key": key, "cost": _checked(cost), "priority": priority, "reserve": self._reserve_of(limit, cost)})
         yield from self._tell_gates(request, [one["priority"] for one in wanted])
         if not wanted:
             return Verdict({})
@@ -246,10 +246,11 @@ class HttpLimit(RefusalPages):
         limits = getattr(self.client, "_limits", None)
         return limits if isinstance(limits, Limits) else None
 
-    def _reserve_of(self, limit):
+    def _reserve_of(self, limit, cost):
+        """A fixed cost of 0 has nothing to refund, and a node would refuse its reservation at an empty bucket."""
         limits = self._known_limits()
         is_refundable = Reserving.applies_to(limits.follow(limit.name)) if limits else Reserving.is_on
-        return limit.used is not None or bool(limit.reserve) or (is_refundable and limit.name not in self._adaptive and REFUNDABLE)
+        return limit.used is not None or bool(limit.reserve) or (is_refundable and cost != 0 and limit.name not in self._adaptive and REFUNDABLE)
 
     def _tell_gates(self, request, priorities):
         """`priorities` has an entry for each limit that counts the request."""
