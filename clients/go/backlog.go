@@ -69,6 +69,7 @@ type job struct {
 	limit, cost    string
 	outcome        Outcome
 	served, isHeld bool
+	hasSucceeded   bool          // its response has begun without an error, so no refund follows
 	costSoFar      func() string // nil: nobody has said that it runs
 	awaitedUntil   time.Time
 	claimedUntil   time.Time // zero: it has ended
@@ -97,7 +98,7 @@ func (j *job) reservation() string {
 func (b *backlog) dueAfter(j *job, now time.Time) time.Time {
 	words := j.words(now)
 	part := j.attempt.parts[j.index]
-	needsEnd := part.reserve || part.refundable || words != nil && words[0] != reporting // a fixed cost does not
+	needsEnd := part.reserve || part.refundable && !j.hasSucceeded || words != nil && words[0] != reporting // a fixed cost does not
 	if j.isHeld && needsEnd {
 		return j.since.Add(b.held)
 	} else if j.attempt.answer == nil {
@@ -213,6 +214,14 @@ func (b *backlog) replace(a *attempt, now time.Time) {
 func (b *backlog) hold(name string, costSoFar func() string, now time.Time) {
 	if call := b.find(name); call != nil && call.copies == 0 {
 		call.isHeld, call.costSoFar = true, costSoFar
+		call.due = b.dueAfter(call, now)
+	}
+}
+
+// succeed lets the report of a fixed cost go while its response still streams.
+func (b *backlog) succeed(name string, now time.Time) {
+	if call := b.find(name); call != nil && call.isHeld {
+		call.hasSucceeded = true
 		call.due = b.dueAfter(call, now)
 	}
 }

@@ -84,9 +84,16 @@ func (r *Running) finalCost() string {
 	return r.decision.admission.cost
 }
 
-// FirstByte tells that the response's head has been sent, if a ceiling wants to know that. Only the first call counts; End makes one.
+// FirstByte tells that the response's head has been sent. A ceiling may want to know that, and after OK the fixed cost of an undecided
+// call is final. Only the first call counts; End makes one.
 func (r *Running) FirstByte(outcome Outcome) {
-	if r != nil && r.decision.route != "" {
+	if r == nil {
+		return
+	}
+	if a := r.decision.admission; a.call != "" && a.refundable && outcome == OK {
+		r.client.courier.change(func(b *backlog, now time.Time) { b.succeed(a.call, now) })
+	}
+	if r.decision.route != "" {
 		r.report(outcome)
 	}
 }
@@ -110,7 +117,9 @@ func (r *Running) End(outcome Outcome) <-chan struct{} {
 	if r == nil {
 		return settledAlready
 	}
-	r.FirstByte(outcome)
+	if r.decision.route != "" {
+		r.report(outcome)
+	}
 	cost := r.finalCost()
 	if a := r.decision.admission; a.call != "" && r.used.Load() == nil && r.client.limits.of(r.limit).kind != "quota" {
 		r.client.local.settle(a, a.cost, time.Now()) // any other local rate counts a failed request
