@@ -33,6 +33,7 @@ final class Job {
     private long awaitedUntil;
     private long claimedUntil; // 0: it has ended
     private boolean isHeld;
+    private boolean isFixed; // its cost can no longer change
     private boolean isRepeat;
     private double cost;
     private Outcome outcome = Outcome.IGNORE;
@@ -145,14 +146,20 @@ final class Job {
     void schedule(long earliest) {
         boolean awaits = attempt != null && attempt.answer() == null && copies == 0;
         // A fixed cost need not wait.
-        boolean needsEnd = isHeld
-                && (attempt.parts().get(index).reserve() || attempt.isRefundable() || words(earliest).indexOf("BRIGADE.SETTLE") == 0);
+        boolean needsEnd = isHeld && (!isFixed && (reserves() || attempt.isRefundable()) || words(earliest).indexOf("BRIGADE.SETTLE") == 0);
         due = Math.max(earliest, needsEnd ? since + HELD : awaits ? awaitedUntil : claimedUntil);
     }
 
     void hold(long now) {
         if (copies == 0) {
             isHeld = true;
+            schedule(now);
+        }
+    }
+
+    void fixCost(long now) {
+        if (isHeld) {
+            isFixed = true;
             schedule(now);
         }
     }

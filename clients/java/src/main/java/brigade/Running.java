@@ -73,6 +73,11 @@ public final class Running {
         cost = 0;
     }
 
+    /** For a middleware, once nothing can refund a fixed cost. If the request is undecided, its report then need not wait for its end. */
+    public void fixCost() {
+        cluster.settlements().fixCost(decision);
+    }
+
     /** Whether its reservation may be a slot. */
     public boolean mayHoldSlot() {
         return decision.reservation() != null && cluster.limits().mayHold(limit);

@@ -84,6 +84,13 @@ final class Settlements {
         }
     }
 
+    /** Lets that report go while the call still runs. */
+    void fixCost(Decision decision) {
+        if (!decision.decided() && callOf(decision) instanceof Call call) {
+            cluster.courier().change(_ -> call.job.fixCost(now()));
+        }
+    }
+
     /** Lets the local rate keep its tokens, whatever the settlement says. */
     void leaveLocalRate(Decision decision) {
         if (callOf(decision) instanceof Call call) {

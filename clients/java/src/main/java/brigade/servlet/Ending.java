@@ -60,7 +60,7 @@ final class Ending implements AsyncListener {
         Ending ending = new Ending(limits, client, serverless, response, (Ending) request.getAttribute(ATTRIBUTE), visit);
         request.setAttribute(ATTRIBUTE, ending);
         for (Map.Entry<Request, Running> one : limits) {
-            if (one.getValue().wantsFirstByte()) {
+            if (one.getValue().wantsFirstByte() || !one.getValue().decision().decided()) {
                 FirstBytes.await(ending);
             }
         }
@@ -79,6 +79,9 @@ final class Ending implements AsyncListener {
             int status = response.getStatus();
             if (!ended.get() && status != HttpServletResponse.SC_SERVICE_UNAVAILABLE) { // only a header tells a later limiter's 503
                 limits.forEach(one -> one.getValue().firstByte(outcomeOf(status)));
+            }
+            if (!ended.get() && !isRefused && status < HttpServletResponse.SC_BAD_REQUEST) {
+                limits.stream().filter(one -> !one.getKey().reserve()).forEach(one -> one.getValue().fixCost());
             }
             return true;
         } catch (RuntimeException recycled) {
