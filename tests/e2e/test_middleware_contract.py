@@ -168,7 +168,9 @@ def test_an_admitted_request_is_answered_as_without_brigade(name: str, sites: di
                 headers.pop(header, None)
         assert answer == usual and usual[0] == case["status"] and b"secret" not in usual[2], path
         if limiters := not case.get("answered") and MODES[counts(name, mode, path)]:
-            until(lambda: left(node, counts(name, mode, path), user) == {99}, f"{path} is counted once")  # noqa: B023
+            # A failed request is free for the quotas. Each limiter's rate has its name.
+            wanted = {limit: 100 if case["status"] >= 500 and limit != limiter else 99 for limiter in limiters for limit in COUNTING[limiter]}
+            until(lambda: {limit: peek(node, limit, user)[1] for limit in wanted} == wanted, f"{path} is counted once")  # noqa: B023
             writes_own_head = path == "/socket" and name in ("go", "fastify")
             assert writes_own_head or case["status"] >= 400 or all(shown.count(f'"{limiter}"') == 1 for limiter in limiters), path
 
