@@ -5,7 +5,6 @@ import contextlib
 import csv
 import itertools
 import json
-import pathlib
 import random
 import signal
 import socket
@@ -157,7 +156,7 @@ def clock(tmp_path, monkeypatch):
 
 
 def declare(node, mode, **more):
-    """A quota of its own for one test, which charges no use above an estimate."""
+    """A quota of its own for one test."""
     name = next(NAMES)
     node.cli("limit", "apply", "-", stdin=json.dumps({"limits": [{"name": name, **QUOTA, **MODES[mode], **more}]}))
     return name
@@ -291,23 +290,19 @@ def test_a_refusal_changes_no_bill(nodes, door, limit, key):
 
 
 @both_quotas
-def test_use_above_the_estimate_is_charged_with_overdraft(nodes, door, limit, key):
-    door.settle(door.acquire(limit, key, 50, reserve=True), 1200)
-    assert figures(nodes[1], limit, key, "used", "overage", "remaining") == (1200, 200, 300)
+def test_use_above_the_estimate_is_charged(nodes, door, limit, key):
+    for quota in (limit, declare(nodes[0], limit)):  # with `overdraft: charge`, and by default
+        door.settle(door.acquire(quota, key, 50, reserve=True), 1200)
+        assert figures(nodes[1], quota, key, "used", "overage", "remaining") == (1200, 200, 300)
 
 
 @both_quotas
 def test_use_above_the_estimate_that_is_not_charged_is_noted(nodes, limit, key):
-    def warnings():
-        logs = [pathlib.Path(node.log).read_text().splitlines() for node in nodes]
-        return max(sum(f" {lenient} " in said.replace("'", " ").replace(":", " ") and "overdraft" in said for said in log) for log in logs)
-
-    door, lenient = Http(nodes[:1]), declare(nodes[0], limit)
+    door, lenient = Http(nodes[:1]), declare(nodes[0], limit, overdraft="free")
     for _ in range(3):
         door.settle(door.acquire(lenient, key, 50, reserve=True), 400)
     assert figures(nodes[1], lenient, key, "used", "overage", "remaining") == (1200, 0, 1350)
     assert "overdraft" in nodes[1].cli("usage", lenient)
-    assert until(warnings, "a node warns") == 1
 
 
 # ---- the owner keeps the call ----

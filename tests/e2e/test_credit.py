@@ -40,7 +40,8 @@ def test_credit_comes_after_the_quota_and_overage_after_credit(tmp_path: pathlib
             first.cli("credit", limit, "--key", "ann", "--id", "gift", "--add", "50", "--this-window")
             assert "550, of which 50 end with the window" in second.cli("explain", limit, "--key", "ann")
             assert not takes(first, limit, "ann", 1651)
-            held = ask(second, {"limit": limit, "key": "ann", "cost": 1650, "reserve": True})[2]
+            _, headers, held = ask(second, {"limit": limit, "key": "ann", "cost": 1650, "reserve": True})
+            assert ";q=1650;" in headers["RateLimit-Policy"]
             assert ask(first, {"reservation": held["reservation"], "cost": 1560}, "/v1/settle")[2]["refunded"] == 90
             assert not takes(first, limit, "bob", 1001) and takes(first, limit, "bob", 790)
             near = rows(first, limit, "--over", "80%")
