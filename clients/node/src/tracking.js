@@ -81,9 +81,11 @@ class Tracker {
       const {limit, wanted, decision, end} = one;
       if (decision.reservation || decision.call) one.renewal = new Renewal(this.#client, wanted, decision);
       if (takesReports(limit)) reporting.getOrInsert(raw.req, []).push(one);
+      const onlyRefunds = wanted[REFUNDABLE] && !one.renewal && !decision.wantsReport; // as for a strict quota
       return {
         needsCost: takesReports(limit),
         end: async (/** @type {Outcome} */ seen) => {
+          if (onlyRefunds && !mayBeFree(raw)) return;
           const outcome = outcomeOf(seen);
           one.renewal?.end();
           const settlement = this.#costOf(one, exchange).then((cost) => end(outcome, cost));
