@@ -1,106 +1,98 @@
-"""examples/partner.py does what docs/waiting.md says, with real nodes and a mock partner."""
+"""examples/ai_api/provider.py keeps within a mock provider's limits, on real nodes."""
 
 import concurrent.futures
 import contextlib
-import os
 import pathlib
 import re
 import runpy
-import subprocess
-import sys
-import textwrap
 import time
 from collections.abc import Callable, Iterator
 
 import pytest
-from lib.mock_partner import PAGE, REQUESTS, ROOT, TOKENS, Partner, page_files, serving
-from lib.nodes import BRIGADE, HOST, PATIENCE, Node, ask, free_ports, until
-from lib.shown_commands import missing_line, parts
+from lib.decisions import peek
+from lib.mock_partner import EXAMPLE, REQUESTS, ROOT, TOKENS, Partner, serving
+from lib.nodes import HOST, PATIENCE, Node, ask, free_ports, until
 
-LIMITS = page_files()["partner.yaml"]
+LIMITS = (EXAMPLE / "limits.yaml").read_text()
+USED = 100  # tokens of each reply
 Complete = Callable[..., str]
 
 
 @pytest.fixture
-def partner(shared_nodes: list[Node], tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Partner]:
-    """Also puts the page's files into the current folder, and sets the variables that the page names."""
-    for name, text in page_files().items():
-        (tmp_path / name).write_text(text)
+def name(request: pytest.FixtureRequest) -> str:
+    """A test's limits are NAME-requests and NAME-tokens."""
+    return str(request.node.name)[:40]
+
+
+@pytest.fixture
+def partner(shared_nodes: list[Node], name: str, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Partner]:
+    """Also declares the limits, puts the program into the current folder, and sets its variables."""
+    own = [line.replace("provider-", f"{name}-") for line in LIMITS.splitlines() if "name: provider-" in line]
+    declare(shared_nodes, "\n".join(["limits:", *own]))
+    (tmp_path / "provider.py").write_text((EXAMPLE / "provider.py").read_text().replace("provider-", f"{name}-"))
     monkeypatch.chdir(tmp_path)
     monkeypatch.syspath_prepend(ROOT / "clients/python")
     monkeypatch.setenv("LIMITER_NODES", ",".join(f"{HOST}:{node.ports['redis']}" for node in shared_nodes))
     with serving() as server:
-        monkeypatch.setenv("PARTNER_URL", server.url)
+        server.reply_tokens = lambda _: USED
+        monkeypatch.setenv("PROVIDER_URL", server.url)
         yield server
 
 
 @contextlib.contextmanager
 def program() -> Iterator[Complete]:
-    names = runpy.run_path("partner.py")
+    names = runpy.run_path("provider.py")
     with names["client"]:
-        yield names["complete"]
+        yield lambda *arguments, **options: "".join(text for text, _ in names["complete"](*arguments, **options))
 
 
-def declare(nodes: list[Node], limits: str = LIMITS) -> None:
+def declare(nodes: list[Node], limits: str) -> None:
     """At every node, so that all know them."""
     for node in nodes:
         node.cli("limit", "apply", "-", stdin=limits)
 
 
-def test_the_limits_keep_to_the_rule() -> None:
-    [(number, seconds)] = re.findall(r"rate: (\d+)/(\d+)s, window: sliding", LIMITS)
-    [(rate, burst)] = re.findall(r"rate: (\d+)/m, burst: (\d+)", LIMITS)
-    assert int(number) <= REQUESTS and int(seconds) > 60 and int(rate) + int(burst) <= TOKENS
+def test_the_limits_are_the_providers() -> None:
+    assert re.findall(r"name: provider-\w+, rate: (\d+)/61s, window: sliding", LIMITS) == [str(REQUESTS), str(TOKENS)]
 
 
-def test_the_commands_print_what_the_page_shows(shared_nodes: list[Node], partner: Partner) -> None:
-    declare(shared_nodes)
-    environment = {**os.environ, "BRIGADE_NODE": shared_nodes[0].http, "PYTHONPATH": str(ROOT / "clients/python")}
-    # These commands need the partner. They are fenced, so that client_documents runs only the page's others.
-    [commands] = re.findall(r"```console\n(.*?)```", PAGE.read_text(), re.DOTALL)
-    for _, shown, wanted in parts(textwrap.indent(commands, "    ")):
-        first, *words = shown.split()
-        done = subprocess.run([{"brigade": BRIGADE, "python3": sys.executable}[first], *words], env=environment,
-                              capture_output=True, text=True, timeout=2 * PATIENCE, check=False)
-        assert done.returncode == 0 and missing_line(wanted, done.stdout) is None, done
-    assert len(partner.served) == 1
+def test_refunds_let_waiting_calls_in(shared_nodes: list[Node], partner: Partner, name: str) -> None:
+    """Two estimates fit into the window. Without refunds, the third call would wait for a minute."""
+    partner.may_end.clear()
+    with program() as complete, concurrent.futures.ThreadPoolExecutor(4) as pool:
+        calls = [pool.submit(complete, prompt, 250_000) for prompt in "abcd"]
+        until(lambda: len(partner.served) == 2, "two calls run")
+        assert not concurrent.futures.wait(calls, timeout=0.3).done and len(partner.served) == 2
+        partner.may_end.set()
+        assert [call.result(PATIENCE) for call in calls] == ["Hello."] * 4
+    assert not partner.refused and partner.served[-1].at - partner.served[0].at < 60
+    assert peek(shared_nodes[0], f"{name}-tokens") == (True, TOKENS - 4 * USED)
 
 
-def test_workers_wait_for_their_turns(shared_nodes: list[Node], partner: Partner) -> None:
-    """Their estimates are twice the burst."""
-    declare(shared_nodes)
-    with program() as complete, concurrent.futures.ThreadPoolExecutor(6) as pool:
-        assert list(pool.map(complete, "abcdef", [12_000, 20_000, 28_000] * 2)) == ["Hello."] * 6
-    assert (len(partner.served), partner.refused) == (6, [])
+def test_a_call_that_breaks_off_keeps_its_estimate(shared_nodes: list[Node], partner: Partner, name: str) -> None:
+    partner.may_end.clear()
+    names = runpy.run_path("provider.py")
+    with names["client"], contextlib.closing(names["complete"]("", 250_000)) as pieces:
+        assert next(pieces) == ("Hel", USED // 2)
+    assert peek(shared_nodes[0], f"{name}-tokens") == (True, TOKENS - 250_000)
 
 
-def test_a_429_pauses_every_worker_and_each_try_pays_the_usual_cost(shared_nodes: list[Node], partner: Partner) -> None:
-    # The tokens hardly refill, so that they can be counted.
-    declare(shared_nodes, re.sub(r"partner-tokens, rate: \S+", "counted-tokens, rate: 1/h,", LIMITS))
-    pathlib.Path("partner.py").write_text(page_files()["partner.py"].replace("partner-tokens", "counted-tokens"))
-
-    def tokens_left() -> int:
-        return int(ask(shared_nodes[0], {"limit": "counted-tokens", "cost": 0})[2]["remaining"])
-
+def test_a_429_pauses_every_worker_and_costs_no_tokens(shared_nodes: list[Node], partner: Partner, name: str) -> None:
     def is_paused() -> bool:
-        return bool(ask(shared_nodes[1], {"limit": "partner-requests"})[2].get("reason") == "paused")
+        return bool(ask(shared_nodes[1], {"limit": f"{name}-requests"})[2].get("reason") == "paused")
 
-    before = tokens_left()
     partner.sudden_waits.append(50)
     with program() as first, program() as second, concurrent.futures.ThreadPoolExecutor(2) as pool:
-        calls = [pool.submit(first, "first", 2000)]
+        calls = [pool.submit(first, "a", 2000)]
         until(is_paused, "the first worker pauses the limit")
-        calls.append(pool.submit(second, "second", 2000))
-        with pytest.raises(RuntimeError, match="no turn: paused"):
+        calls.append(pool.submit(second, "b", 2000))
+        with pytest.raises(Exception, match=r"^paused$"):
             second("impatient", 2000, wait_ms=1000)
         assert not concurrent.futures.wait(calls, timeout=0.3).done and not partner.served
-        shared_nodes[2].cli("unban", "partner-requests")
+        shared_nodes[2].cli("unban", f"{name}-requests")
         assert [call.result(PATIENCE) for call in calls] == ["Hello."] * 2
-        assert before - tokens_left() == 3 * (1 + 2000 // 4)
-        before, learned = tokens_left(), next(call.tokens - 1 for call in partner.served if call.prompt == "first")
-        first("again", 4000 + 2000)
-        assert before - tokens_left() == 1 + 1000 + learned
-    assert [call.prompt for call in partner.refused] == ["first"]
+    assert [call.prompt for call in partner.refused] == ["a"]
+    until(lambda: peek(shared_nodes[0], f"{name}-tokens") == (True, TOKENS - 2 * USED), "only the two replies count")
 
 
 @pytest.mark.parametrize("kind", ["spread: true", "spread: false", "mode: strict"])
@@ -116,6 +108,6 @@ def test_refunds_that_do_not_fit_are_counted(shared_nodes: list[Node], kind: str
 
 def test_without_nodes_nobody_calls_the_partner(partner: Partner, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("LIMITER_NODES", ",".join(f"{HOST}:{port}" for port in free_ports(3)))
-    with program() as complete, pytest.raises(RuntimeError, match="no node decided"):
+    with program() as complete, pytest.raises(Exception, match="no node decided"):
         complete("anybody?", 100, wait_ms=200)
     assert not partner.served and not partner.refused

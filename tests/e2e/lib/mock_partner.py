@@ -1,6 +1,7 @@
-"""The service that examples/partner.py calls, and the files that docs/waiting.md shows. bench/run uses them too."""
+"""The provider that examples/ai_api calls. bench/run uses it too."""
 
 import contextlib
+import dataclasses
 import http.server
 import json
 import math
@@ -8,79 +9,78 @@ import pathlib
 import random
 import threading
 import time
-from collections.abc import Iterator
-from typing import NamedTuple
-
-from lib.shown_commands import parts, shown_file
+from collections.abc import Callable, Iterator
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-PAGE = ROOT / "docs/waiting.md"
-REQUESTS, TOKENS = 600, 600_000  # the quota for a minute
+EXAMPLE = ROOT / "examples/ai_api"
+REQUESTS, TOKENS = 1000, 600_000  # the quota for a minute
 MINUTE = 60
 
 
-def page_files() -> dict[str, str]:
-    return {name: text for kind, text, *_ in parts(PAGE.read_text()) if kind == "```" and (name := shown_file(text))}
-
-
-class Call(NamedTuple):
+@dataclasses.dataclass
+class Call:
     at: float  # by time.monotonic()
     prompt: str
-    tokens: int
+    held: int  # the prompt and `max_tokens`
+    used: int
+    ended: float = math.inf
+
+    def counted(self, now: float) -> int:
+        return 0 if not self.at <= now < self.at + MINUTE else self.held if now < self.ended else self.used
 
 
 class Partner(http.server.ThreadingHTTPServer):
-    """Answers 429 to a call that would exceed the quota in a fixed or a sliding minute. A reply has up to half of `max_tokens`,
-    and counts when its call arrives. `latency` has the least and the most seconds of a call."""
+    """Responds with 429 to a call that would exceed the quota in a sliding minute. A call counts from its arrival: with its `max_tokens`
+    until it ends, and then with its real use. A reply has two pieces, and `latency` has the least and the most seconds between them."""
 
-    request_queue_size = 128
+    request_queue_size = 256
 
     def __init__(self, latency: tuple[float, float]) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
         self.url = f"http://127.0.0.1:{self.server_port}/"
         self.latency = latency
-        self.begun = time.monotonic()
+        self.reply_tokens: Callable[[int], int] = lambda max_tokens: random.randint(1, max(1, max_tokens * 2 // 3))
         self.served: list[Call] = []
         self.refused: list[Call] = []
-        self.sudden_waits: list[int] = []  # the next calls get a 429 with these values of Retry-After
+        self.sudden_waits: list[float] = []  # the next calls get a 429 with these values of Retry-After
+        self.may_end = threading.Event()  # while it is clear, replies stop after their first piece
+        self.may_end.set()
         self.lock = threading.Lock()
 
-    def windows(self, now: float) -> dict[str, list[Call]]:
-        sliding = [call for call in self.served if now - MINUTE < call.at <= now]
-        return {"fixed": [call for call in sliding if call.at >= now - (now - self.begun) % MINUTE], "sliding": sliding}
-
-    def take(self, prompt: str, tokens: int) -> int:
-        """Returns the seconds of Retry-After, or 0 if the call is served."""
+    def take(self, prompt: str, max_tokens: int) -> tuple[Call, float]:
+        """Also returns the seconds of Retry-After, or 0 if the call is served."""
         with self.lock:
-            call = Call(time.monotonic(), prompt, tokens)
+            call = Call(time.monotonic(), prompt, len(prompt) // 4 + max_tokens, len(prompt) // 4 + self.reply_tokens(max_tokens))
             wait = self.sudden_waits.pop(0) if self.sudden_waits else 0
-            for calls in self.windows(call.at).values():
-                if len(calls) >= REQUESTS or sum(one.tokens for one in calls) + tokens > TOKENS:
-                    wait = max(wait, math.ceil(calls[0].at + MINUTE - call.at))
+            window = [one for one in self.served if one.counted(call.at)]
+            if len(window) >= REQUESTS or self.counted(call.at) + call.held > TOKENS:
+                wait = max(wait, 1)
             (self.refused if wait else self.served).append(call)
-            return wait
+            return call, wait
 
-    def fullest(self, window: str) -> int:
-        """The most tokens in any "fixed" or "sliding" minute."""
-        return max(sum(one.tokens for one in self.windows(call.at)[window]) for call in self.served)
+    def counted(self, now: float) -> int:
+        return sum(call.counted(now) for call in self.served)
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
     server: Partner
 
     def do_POST(self) -> None:
-        asked = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-        tokens = len(asked["prompt"]) // 4 + random.randint(1, asked["max_tokens"] // 2)
-        if wait := self.server.take(asked["prompt"], tokens):
-            self.send_response(429)
-            self.send_header("Retry-After", str(wait))
-            self.end_headers()
-            return
-        time.sleep(random.uniform(*self.server.latency))
+        call, wait = self.server.take(**json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
         with contextlib.suppress(ConnectionError):  # its worker was stopped
-            self.send_response(200)
+            self.send_response(429 if wait else 200)
+            if wait:
+                self.send_header("Retry-After", str(wait))
             self.end_headers()
-            self.wfile.write(json.dumps({"text": "Hello.", "tokens": tokens}).encode())
+            if not wait:
+                self.send_piece("Hel", call.used // 2)
+                time.sleep(random.uniform(*self.server.latency))
+                self.server.may_end.wait()
+                call.ended = time.monotonic()
+                self.send_piece("lo.", call.used)
+
+    def send_piece(self, text: str, tokens: int) -> None:
+        self.wfile.write(json.dumps({"text": text, "tokens": tokens}).encode() + b"\n")
 
     def log_message(self, *_: object) -> None:
         pass
@@ -93,4 +93,5 @@ def serving(latency: tuple[float, float] = (0, 0)) -> Iterator[Partner]:
         try:
             yield partner
         finally:
+            partner.may_end.set()
             partner.shutdown()
