@@ -10,6 +10,7 @@ import urllib.request
 
 import pytest
 from lib.nodes import HOST, PATIENCE, Node, Redis, ask, cluster, until
+from lib.reserving import left, reserve, settle
 
 HOUR = 3600
 LIMIT = "per: key, rate: 3/h, window: sliding"  # a bucket of 3/h would have a token in 1,200 s
@@ -48,6 +49,14 @@ def test_answers_tell_what_is_left_and_when(shared_nodes: list[Node]) -> None:
     assert admits(shared_nodes[0], "slide-told", cost=3)
 
 
+def test_a_settlement_counts_up_and_down(shared_nodes: list[Node]) -> None:
+    declare(shared_nodes, "slide-tokens", "per: key, rate: 200000/31d, window: sliding")
+    small, large = reserve(shared_nodes[0], [("slide-tokens", "ann", 100), ("slide-tokens", "ann", 150_000)])
+    assert settle(shared_nodes[1], [large], 1000) == [[149_000, 0]]
+    assert settle(shared_nodes[1], [small], 50_000) == [[0, 0]]
+    assert left(shared_nodes[2], "slide-tokens", "ann") == [149_000]
+
+
 def test_plans_overrides_and_bans_apply(shared_nodes: list[Node]) -> None:
     node = shared_nodes[0]
     declare(shared_nodes, "slide-terms", LIMIT + ", plans: {pro: {rate: 5/h}}, keys: {acme: pro}, ban: {after: 2, within: 1m, for: 1d}")
@@ -56,7 +65,7 @@ def test_plans_overrides_and_bans_apply(shared_nodes: list[Node]) -> None:
     node.cli("override", "set", "slide-terms", "--key", "ann", "--rate", "4/h", "--reason", "trial")
     assert [admits(node, "slide-terms") for _ in range(3)] == [True, False, False]
     until(lambda: ask(node, {"limit": "slide-terms", "key": "ann"})[2].get("reason") == "banned", "the key is banned")
-    code, _, errors = node.run("override", "set", "slide-terms", "--key", "ann", "--rate", "4/2d", "--reason", "trial")
+    code, _, errors = node.run("override", "set", "slide-terms", "--key", "ann", "--rate", "4/32d", "--reason", "trial")
     assert code != 0 and "calendar quota" in errors
 
 
@@ -68,7 +77,7 @@ def test_a_waiting_call_is_admitted_when_an_entry_ends(shared_nodes: list[Node])
 
 
 @pytest.mark.parametrize(("fields", "advice"), [
-    ("rate: 100/2d, window: sliding", "calendar quota"), ("rate: 200000/m, window: sliding", "token bucket"),
+    ("rate: 100/32d, window: sliding", "calendar quota"),
     ("rate: 100/m, burst: 20, window: sliding", "burst"), ("rate: 100/m, window: sliding, mode: shared", "strict"),
     ("rate: 100/m, window: sliding, in_flight: 5", "two limits"), ("burst: 100, window: minute", "window: sliding"),
     ("burst: 100, window: sliding", "a rate for its sliding window"), ("rate: 100/m, window: moving", "or sliding")])
@@ -130,5 +139,5 @@ def test_simulate_tries_and_finds_a_window(shared_nodes: list[Node], tmp_path: p
     assert [tried("--rate", "3/m", *flags)["refused"] for flags in ((), ("--window", "sliding"))] == [1, 3]
     assert "6/m" in str(tried("--window", "sliding", "--refuse-at-most", "0%")["declaration"])
     log.write_text('10.0.0.1 - - [05/Jan/2027:10:00:00 +0000] "GET / HTTP/1.1" 200 1\n' * 100_001)
-    advice = shared_nodes[0].run("simulate", str(log), "--window", "sliding", "--refuse-at-most", "0%")[1]
-    assert "try a shorter --period" in advice and "--burst" not in advice
+    proposal = shared_nodes[0].run("simulate", str(log), "--window", "sliding", "--refuse-at-most", "0%")[1]
+    assert "rate: 101000/m" in proposal
