@@ -21,7 +21,6 @@ from lib.shifted_clock import can_shift, library, unix_time
 SOURCE = """
 #define _GNU_SOURCE
 #include <fcntl.h>
-#include <sched.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
@@ -42,7 +41,6 @@ __attribute__((constructor)) static void set_up(void) {
   sigaddset(&moved, SIGURG);
   sigprocmask(SIG_BLOCK, &moved, 0);
   signal(SIGURG, wake);
-  sched_setscheduler(0, SCHED_BATCH, &(struct sched_param){});  // saves a quarter of the CPU time
   now = mmap(0, sizeof *now, PROT_READ, MAP_SHARED, open(getenv("PACED_CLOCK"), O_RDONLY | O_CLOEXEC), 0);
 }
 int clock_gettime(clockid_t clock, struct timespec* time) {
@@ -133,9 +131,10 @@ def is_busy(state: int) -> bool:
 
 def await_sleep(states: list[int]) -> None:
     deadline = time.monotonic() + PATIENCE
-    while any(map(is_busy, states)):
-        assert time.monotonic() < deadline, "a node never sleeps"
-        time.sleep(0.0001)
+    while (busy := next(filter(is_busy, states), None)) is not None:
+        while is_busy(busy):
+            assert time.monotonic() < deadline, "a node never sleeps"
+            time.sleep(0.0005)
 
 
 @contextlib.contextmanager
