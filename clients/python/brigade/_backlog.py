@@ -82,7 +82,7 @@ class _Call(Job):
         super().__init__(attempt.sent, [], JOB_BYTES + len(part.key) + len(part.id), False, part.limit, f"{attempt.name}/{index}")
         self._awaited_until = now + AWAITED
         self.claimed_until = now + CLAIMED if served else 0.0  # 0: it has ended
-        self.is_held = served and part.reserve
+        self.is_held = served and (part.reserve or part.refundable)
         self.is_refundable = part.refundable  # until its response begins
         self.taken = attempt.taken.get(index)
         self.cost = part.cost if served else 0
