@@ -226,6 +226,27 @@ def test_in_an_outage_a_failed_request_is_free_only_for_a_quota(relays: Relays, 
         relays.is_down = False
 
 
+def test_an_undecided_request_that_fails_is_free_although_its_process_has_stalled(relays: Relays, nodes: list[Node], monkeypatch: pytest.MonkeyPatch) -> None:
+    def stalling(decision: Any) -> None:
+        until(lambda: sent(relays, "USED"), "the reports are due")
+        begin(decision)
+
+    key = next(KEYS)
+    with Client(relays.addresses, timeout_ms=PATIENT_MS) as client:
+        limiter, begin = HttpLimit(client, limits=[Limit("bill", lambda _: key), Limit("quick", lambda _: key)]), client._begin_call
+        end_calls(served(limiter)[1].calls)
+        monkeypatch.setattr(client, "_begin_call", stalling)
+        relays.arm("dropped")
+        end_calls(served(limiter)[1].calls, RuntimeError())
+    assert bill(nodes[0], "bill", key) == 1
+
+
+def test_django_settles_a_stream_that_its_server_reads_but_never_closes(relays: Relays, nodes: list[Node]) -> None:
+    with serving("gunicorn costs:unclosed_django_site()", relays) as visit:
+        visit("/?last=3", x_user=(user := next(KEYS)))
+        await_left(nodes[0], user, words=97)
+
+
 def test_used_overrules_the_last_report_and_a_wrong_report_is_ignored(relays: Relays, nodes: list[Node]) -> None:
     key = next(KEYS)
     with Client(relays.addresses, timeout_ms=PATIENT_MS) as client:

@@ -122,7 +122,7 @@ class RateLimit(HttpLimit):
                 response.streaming_content = watch(response.streaming_content, verdict.calls)
                 _streaming.calls = [*getattr(_streaming, "calls", ()), *verdict.calls]
             elif not (getattr(response, "is_async", False) or (getattr(response, "file_to_stream", None) and not self._serverless)):  # a file keeps sendfile
-                response.streaming_content = _watch(response.streaming_content, verdict.calls, has_begun=False)
+                response.streaming_content = _watch(response.streaming_content, verdict.calls, is_wsgi=True)
         else:  # a middleware before this one may replace the response, and never close it
             end_calls(verdict.calls)
         return response
@@ -286,7 +286,8 @@ def _end_dropped(**_: object) -> None:
     end_calls(vars(_streaming).pop("calls", ()))
 
 
-def _watch(content: Iterator[bytes], calls: Sequence[Call], *, has_begun: bool = True) -> Iterator[bytes]:
+def _watch(content: Iterator[bytes], calls: Sequence[Call], *, is_wsgi: bool = False) -> Iterator[bytes]:
+    has_begun = not is_wsgi
     try:
         for part in content:
             has_begun = True
@@ -299,7 +300,7 @@ def _watch(content: Iterator[bytes], calls: Sequence[Call], *, has_begun: bool =
         fail_before_body(() if has_begun else calls, error)
         end_calls(calls, error)
         raise
-    if is_serverless(calls):
+    if is_wsgi or is_serverless(calls):  # Werkzeug's server closes no response if the visitor has reset the connection
         end_calls(calls)
 
 

@@ -91,3 +91,8 @@ def django_site(server="wsgi"):
 
 def django_asgi_site():
     return django_site("asgi")
+
+
+def unclosed_django_site():
+    site = django_site()
+    return lambda environ, start_response: list(site(environ, start_response))
