@@ -18,7 +18,7 @@ def visitor(request):
 def options(kind):
     limits = [Limit("quick", visitor), Limit("window", visitor), Limit("quota", visitor), Limit("bill", visitor),
               Limit("words", visitor, cost=10, reserve=True, suffix="-words"), Limit("money", visitor, cost=60, reserve=True, headers=False)]
-    return {"client": kind(os.environ["NODES"], timeout_ms=60_000), "limits": limits, "x_ratelimit": os.environ.get("X_RATELIMIT", True)}
+    return {"client": kind(os.environ["NODES"], timeout_ms=60_000), "limits": limits, "x_ratelimit": os.environ.get("X_RATELIMIT") or True}
 
 
 def words(request, query):
