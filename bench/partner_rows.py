@@ -1,9 +1,10 @@
-"""Row 45: twenty processes run examples/partner.py, while its nodes restart and crash."""
+"""Row 45: workers share a provider's sliding window, through examples/ai_api or a Redis script, while nodes restart and crash."""
 import argparse
 import collections
 import json
 import pathlib
-import re
+import signal
+import statistics
 import subprocess
 import sys
 import time
@@ -15,71 +16,58 @@ from servers import HOST, ROOT, Bench, Node, Server, await_true, program
 
 sys.path.append(str(ROOT / "tests/e2e"))
 
-from lib.mock_partner import MINUTE, REQUESTS, TOKENS, Partner, page_files, serving
+from lib.mock_partner import EXAMPLE, MINUTE, REQUESTS, TOKENS, Partner, serving
 
 ROW = 45
-SECONDS = 180
-WARM_UP = 5  # seconds in which the first burst goes; its 429s count, but not its tokens
+LENGTH = 61  # seconds of the example's windows
+SECONDS = 3 * LENGTH  # calls come in waves of that period
+WARM_UP = MINUTE  # the provider's window fills; its 429s count, but not its tokens
 LATENCY = (2, 30)
 MAX_TOKENS = (2000, 4000, 5000, 6000)
-EQUAL_WORKERS = 5
-GUIDE, COPIED = "the page's limits", "the quota as rate and burst"
-# Makes ten calls at a time, and prints a line for each call that has failed.
-WORKER = """
-import sys, threading, time
-from partner import complete
-def work():
-    while True:
-        try:
-            complete(sys.argv[1], int(sys.argv[2]))
-        except RuntimeError as error:
-            print("failed:", error, flush=True)
-            time.sleep(1)
-for _ in range(9):
-    threading.Thread(target=work, daemon=True).start()
-work()
-"""
+SAMPLES = 2000  # of the provider's window
 
 
-def copied_quota(files: dict[str, str]) -> dict[str, str]:
-    """The page's files with other names for the limits, and with the partner's quota as their rate and burst."""
-    quotas = iter((REQUESTS, TOKENS))
-    limits = re.sub(r"rate: \S+ (burst: \d+|window: sliding)", lambda _: "rate: {0}/m, burst: {0}".format(next(quotas)), files["partner.yaml"])
-    return {name: text.replace("partner-", "copied-") for name, text in {**files, "partner.yaml": limits}.items()}
+def declare(nodes: list[Node]) -> None:
+    subprocess.run([program("brigade"), "limit", "apply", EXAMPLE / "limits.yaml", "--node", f"{HOST}:{nodes[0].http}"],
+                   stdout=subprocess.DEVNULL, check=True)
 
 
-def start_workers(bench: Bench, nodes: list[Node], partner: Partner, files: dict[str, str],
-                  sizes: tuple[int, ...] = MAX_TOKENS) -> list[Server]:
-    folder = pathlib.Path(bench.folder, str(partner.server_port))
-    folder.mkdir()
-    for name, text in files.items():
-        (folder / name).write_text(text)
-    subprocess.run([program("brigade"), "limit", "apply", folder / "partner.yaml", "--node", f"{HOST}:{nodes[0].http}"],
-                   capture_output=True, check=True)
-    python = ["env", f"PYTHONPATH={folder}:{ROOT / 'clients/python'}", f"PARTNER_URL={partner.url}",
-              "LIMITER_NODES=" + ",".join(f"{HOST}:{node.redis}" for node in nodes), sys.executable]
-    return [bench.start(Server(str(folder), f"{size}-{number}", [*python, "-c", WORKER, f"{size}-{number}", str(size)]))
-            for size in sizes for number in range(EQUAL_WORKERS)]
+def start_workers(bench: Bench, nodes: list[Node], partner: Partner, sizes: tuple[int, ...] = MAX_TOKENS,
+                  redis_port: int | None = None) -> list[Server]:
+    worker = ["env", f"PYTHONPATH={EXAMPLE}:{ROOT / 'clients/python'}", f"PROVIDER_URL={partner.url}",
+              "LIMITER_NODES=" + ",".join(f"{HOST}:{node.redis}" for node in nodes), sys.executable, str(ROOT / "bench/partner_worker.py")]
+    redis = [str(number) for number in (redis_port, REQUESTS, TOKENS, LENGTH)] if redis_port else []
+    workers = [bench.start(Server(bench.folder, f"{partner.server_port}-{size}", [*worker, str(size), *redis])) for size in sizes]
+    await_true(lambda: all(one.alive() and pathlib.Path(one.log).read_text() for one in workers), "a worker did not start")
+    return workers
 
 
-def disturb(nodes: list[Node], seconds: float, scarce: str = "partner-tokens") -> None:
-    """Restarts each node in turn, and later kills the one that leads the shard of the scarce limit."""
+def release(workers: list[Server]) -> None:
+    """Workers make their first calls together, when all have started."""
+    for worker in workers:
+        worker.process.send_signal(signal.SIGUSR1)
+
+
+def disturb(nodes: list[Node], seconds: float, scarce: str) -> None:
+    """Restarts each node in turn, and then kills the owner of the scarce limit. The rest of the time shows whether that has caused 429s."""
     begun = time.monotonic()
 
     def sleep_until(part: float) -> None:
         time.sleep(max(0, begun + part * seconds - time.monotonic()))
 
-    for number, node in enumerate(nodes):
-        sleep_until(0.2 + number / 20)
-        node.stop()
+    def start_again(node: Node) -> None:
         node.start()
         await_true(node.ready, f"{node.name} was not ready again")
-    sleep_until(0.6)
+
+    for number, node in enumerate(nodes):
+        sleep_until(0.1 + number / 20)
+        node.stop()
+        start_again(node)
+    sleep_until(0.45)
     victim = owner(nodes, scarce)
     victim.kill()
-    sleep_until(0.7)
-    victim.start()
-    await_true(victim.ready, f"{victim.name} was not ready again")
+    sleep_until(0.55)
+    start_again(victim)
     sleep_until(1)
 
 
@@ -90,36 +78,37 @@ def owner(nodes: list[Node], limit: str, query: str = "") -> Node:
 
 
 def team_lines(case: str, partner: Partner, workers: list[Server], begun: float, ended: float) -> list[Line]:
-    calls = [call for call in partner.served if begun <= call.at < ended]
-    counts = collections.Counter(call.prompt for call in calls)
-    equals = [[counts[f"{size}-{number}"] for number in range(EQUAL_WORKERS)] for size in MAX_TOKENS]
-    used = 100 * sum(call.tokens for call in calls) / (TOKENS * (ended - begun) / MINUTE)
-    evenness = 100 * min(min(group) / max(1, *group) for group in equals)
+    times = [begun + (ended - begun) * number / SAMPLES for number in range(SAMPLES)]
+    counted = statistics.fmean(map(partner.counted, times))
+    used = statistics.fmean(sum(call.used for call in partner.served if call.counted(now)) for now in times)
+    calls = collections.Counter(call.held for call in partner.served if begun <= call.at < ended)
     failed = sum(pathlib.Path(worker.log).read_text().count("failed:") for worker in workers)
     refused = len(partner.refused)
-    lines = [alone(ROW, f"{case}: calls served", len(partner.served), ""),
+    lines = [above(ROW, f"{case}: window in use", 100 * counted / TOKENS, "%", 95),
+             alone(ROW, f"{case}: real tokens in the window", 100 * used / TOKENS, "%"),
              Line(ROW, f"{case}: answered 429", refused, None, "", refused, "0", refused == 0),
+             alone(ROW, f"{case}: calls served", len(partner.served), ""),
              alone(ROW, f"{case}: calls that failed", failed, ""),
-             above(ROW, f"{case}: token quota used", used, "%", 85),
-             *(alone(ROW, f"{case}: fullest {window} minute", 100 * partner.fullest(window) / TOKENS, "%")
-               for window in ("fixed", "sliding")),
-             alone(ROW, f"{case}: fewest calls of equal workers, against the most", evenness, "%")]
-    return lines if case == GUIDE else [alone(ROW, line.what, line.ours, line.unit) for line in lines]
+             alone(ROW, f"{case}: largest calls, against smallest",
+                   100 * calls[MAX_TOKENS[-1]] / max(1, calls[MAX_TOKENS[0]]), "%")]
+    return lines if case == "Brigade" else [alone(ROW, line.what, line.ours, line.unit) for line in lines]
 
 
 def row_45(options: argparse.Namespace) -> list[Line]:
-    """A second team has the same program and nodes, but its own partner and limits."""
+    """Both teams run at once, each with its own provider."""
     with serving(LATENCY) as first, serving(LATENCY) as second, Bench() as bench:
         nodes = bench.cluster(3)
-        teams = [(case, partner, start_workers(bench, nodes, partner, files))
-                 for case, partner, files in ((GUIDE, first, page_files()), (COPIED, second, copied_quota(page_files())))]
-        await_true(lambda: all(worker.alive() for _, _, workers in teams for worker in workers) and first.served and second.served,
-                   "no call reached the partner")
-        time.sleep(WARM_UP)
+        declare(nodes)
+        teams = [("Brigade", first, start_workers(bench, nodes, first)),
+                 ("Redis script", second, start_workers(bench, nodes, second, redis_port=bench.redis().port))]
+        workers = [worker for _, _, team in teams for worker in team]
+        release(workers)
+        await_true(lambda: all(worker.alive() for worker in workers) and first.served and second.served, "no call reached a provider")
+        time.sleep(options.scaled(WARM_UP))
         begun = time.monotonic()
-        disturb(nodes, options.scaled(SECONDS))
+        disturb(nodes, options.scaled(SECONDS), "provider-tokens")
         ended = time.monotonic()
-        for worker in (worker for _, _, workers in teams for worker in workers):
+        for worker in workers:
             worker.alive()
             worker.stop()
         return [line for team in teams for line in team_lines(*team, begun, ended)]

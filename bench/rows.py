@@ -83,7 +83,7 @@ ROWS = {row.name: row for row in (
     Row(42, "random-services", simulated_rows.row_42, "adaptive limits in front of 200 simulated services"),
     Row(43, "traffic", simulated_rows.row_43, "simulated traffic between up to 490 nodes"),
     Row(44, "servers", balancer_rows.row_44, "three servers in trouble, with and without a gate, beside nginx's `least_conn` and HAProxy's `maxconn`"),
-    Row(45, "partner", partner_rows.row_45, "twenty workers share a partner's quota, while nodes restart and crash"),
+    Row(45, "partner", partner_rows.row_45, "workers share a provider's window of tokens, beside a Redis script, while nodes restart and crash"),
     Row(46, "waiters", waiting_rows.row_46, "CPU with 10,000 waiters beside 100, and a fast limit with `queue`"),
     Row(47, "modest-rate", modest_rows.row_47, "CPU and latency at 2,000 requests/s, beside Redis"),
     Row(48, "guests", guest_rows.row_48, "the start, CPU and memory of 50 guests beside three storage nodes"),

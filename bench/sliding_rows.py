@@ -6,7 +6,7 @@ import time
 from keyed_load import Cost, Target, command
 from keyed_rows import SETTLE_S, alone, compared, median_of
 from measure import CannotRun, Line, NotHere, above, alternate, resident_bytes
-from partner_rows import MINUTE, REQUESTS, disturb, owner, page_files, serving, start_workers
+from partner_rows import MINUTE, REQUESTS, declare, disturb, owner, release, serving, start_workers
 from redis_rows import Client
 from servers import ROOT, Bench, await_true
 
@@ -47,14 +47,14 @@ def row_52(options: argparse.Namespace) -> list[Line]:
 
 
 def row_53(options: argparse.Namespace) -> list[Line]:
-    """The program examples/partner.py, through a rolling restart and a crash of the window's owner."""
+    """The program examples/ai_api/provider.py, through a rolling restart and a crash of the window's owner."""
     with serving((0.05, 0.5)) as partner, Bench() as bench:
         nodes = bench.cluster(3)
-        files = page_files()
-        files["partner.py"] = files["partner.py"].replace("(1000, 4000)", "(1, 4)")
-        workers = start_workers(bench, nodes, partner, files, SMALL_ANSWERS)
+        declare(nodes)
+        workers = start_workers(bench, nodes, partner, SMALL_ANSWERS)
+        release(workers)
         await_true(lambda: all(worker.alive() for worker in workers) and partner.served, "no call reached the partner")
-        disturb(nodes, options.scaled(TRIAL_SECONDS), "partner-requests")
+        disturb(nodes, options.scaled(TRIAL_SECONDS), "provider-requests")
         for worker in workers:
             worker.alive()
             worker.stop()

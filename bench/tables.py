@@ -194,7 +194,7 @@ def clients(figures: Figures) -> str:
 
 def partner(figures: Figures) -> str:
     teams = figures.cases("partner", "(.*?):")
-    return table(["twenty workers", *teams], ([what, *(figures.ours("partner", f"{team}: {what}") for team in teams)]
+    return table(["120 callers", *teams], ([what, *(figures.ours("partner", f"{team}: {what}") for team in teams)]
                                               for what in figures.cases("partner", ".*?: (.*)")))
 
 
