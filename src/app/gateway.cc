@@ -52,8 +52,8 @@ void Gateway::serve(node::Node& node, api::AdminService* admin) {
 
 // Take, then read the clock: what died with its session meanwhile is not given out. A bucket of
 // this node's own died with it; one that it keeps as a shard's leader may live on, charged.
-inline void Gateway::check_still_valid(node::Decision& decision, node::Ticket ticket,
-                                       base::TimePoint fast) {
+inline void Gateway::finish_decision(node::Decision& decision, node::Ticket ticket,
+                                     base::TimePoint fast) {
   if (!decision.admitted()) {
     return node::shorten_held_up_waits(decision);
   }
@@ -207,7 +207,7 @@ std::optional<node::Decision> Gateway::decide(const RequestContext& context, std
   std::optional<node::Decision> decision = by(context);
   if (decision) {
     last_ = clock_.now();
-    check_still_valid(*decision, context.ticket, last_.fast);
+    finish_decision(*decision, context.ticket, last_.fast);
     calls_.schedule_turn(last_);
     count(context.protocol, *decision, last_.slow - context.arrived, parts, part);
   } else {
@@ -436,7 +436,7 @@ void Gateway::deliver(std::vector<node::Answer>& answers) {
       if (waiting.is_held) {
         answer.decision.waited = now.slow - waiting.arrived;
       }
-      check_still_valid(answer.decision, answer.ticket, now.fast);
+      finish_decision(answer.decision, answer.ticket, now.fast);
       count_parked(waiting, answer.decision, now.slow);
     }
     waiting.receiver->decided(waiting.token, answer.decision);

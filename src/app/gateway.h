@@ -189,7 +189,7 @@ class Gateway final : public api::DecisionService {
   node::Decision turned_away(api::Protocol protocol, std::string_view limit);
   // Nobody will be told of this admission, so nobody else would settle its slots and its calls.
   void give_back(const node::Decision& decision, node::Ticket ticket);
-  void check_still_valid(node::Decision& decision, node::Ticket ticket, base::TimePoint fast);
+  void finish_decision(node::Decision& decision, node::Ticket ticket, base::TimePoint fast);
   [[nodiscard]] bool must_relay(const api::DecisionReceiver& receiver) const {
     return node_->draining() && receiver.asks_for_proxy();
   }

@@ -204,6 +204,7 @@ brigade_room(node
     leader/shard_leader_settlements.cc
     lease/key_borrower.cc
     lease/share_bucket.cc
+    lease/owed_excess.cc
     lease/shared_limit.cc
     node.cc
     owner/chunk_sizes.cc

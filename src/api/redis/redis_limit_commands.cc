@@ -18,6 +18,7 @@
 #include "api/redis/redis_session.h"
 #include "api/retry_times.h"
 #include "base/int128.h"
+#include "bucket/limit_kind.h"
 
 namespace brigade::api {
 namespace {
@@ -278,6 +279,11 @@ bool read_pause(std::span<const std::string_view> args, node::PauseRequest& requ
   request = {
       .limit = args[1], .key = has_key ? args[4] : std::string_view(), .lasts = pause_of(ms)};
   return true;
+}
+
+bool read_renewal(std::span<const std::string_view> args, node::SettleRequest& request) {
+  return args.size() >= 2 && args.size() <= 3 && node::parse(args[1], request.id) &&
+         (args.size() == 2 || to_tokens(args[2], request.actual.emplace()));
 }
 
 // Clients refuse calls by these numbers, so a time that nobody knows is 0 (protocol 16.4).
@@ -562,11 +568,8 @@ void RedisReplies::reply_used(const node::SettleReply& reported) {
 
 void RedisSession::renew_slot() {
   node::SettleRequest request{.renews = true};
-  if (args_.size() < 2 || args_.size() > 3 || !node::parse(args_[1], request.id) ||
-      (args_.size() == 3 && !to_tokens(args_[2], request.actual.emplace()))) {
-    add_error(
-        "ERR expected BRIGADE.RENEW reservation [cost], with the whole id that the acquire "
-        "returned");
+  if (!read_renewal(args_, request)) {
+    add_error("ERR expected BRIGADE.RENEW reservation [cost], with the id that the acquire gave");
     return;
   }
   request.id.user = caller_.number();
@@ -600,11 +603,8 @@ void RedisReplies::reply_throttle(const node::Decision& decision, const Refill& 
 }
 
 void RedisSession::reply_acquire(const node::Decision& decision, const Awaited& command) {
-  if (const char* refusal = refusal_text(decision.verdict)) {
-    add_error(refusal);
-    return;
-  }
-  add_decision(decision, command, 0, decision.why());
+  const char* const error = refusal_text(decision.verdict);
+  error != nullptr ? add_error(error) : add_decision(decision, command, 0, decision.why());
 }
 
 void RedisSession::reply_acquire_all(const node::Decision& decision, const Awaited& command) {
@@ -665,9 +665,8 @@ void RedisSession::add_decision(const node::Decision& decision, const Awaited& c
   }
   add_elements(decision, command, index, reason, reservation);
   if (command.with_terms) {
-    const bucket::LimitSpec* const spec = service_.declared_limit(command.limits[index]);
-    add_terms(decision, spec);
-    add_traits(spec);
+    add_terms(decision, service_.declared_limit(command.limits[index]));
+    add_traits(service_.declared_limit(command.limits[index]));
   }
 }
 
@@ -745,7 +744,9 @@ void RedisReplies::add_traits(const bucket::LimitSpec* spec) {
            : spec->has_windows() ? "quota"
            : spec->sliding       ? "sliding"
                                  : "rate");
-  add_bulk(spec->mode == bucket::Mode::kStrict ? "strict" : spec->regional ? "regional" : "shared");
+  add_bulk(bucket::kind_of(*spec) == bucket::LimitKind::kStrict ? "strict"
+           : spec->regional                                     ? "regional"
+                                                                : "shared");
   const base::Duration window = spec->rate == base::Rate{} ? base::Duration::zero()
                                 : spec->burst == spec->declared.amount
                                     ? spec->declared.period

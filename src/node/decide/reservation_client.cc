@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/coverage.h"
+#include "bucket/limit_kind.h"
 #include "node/cluster/version_check.h"
 #include "node/types/injected_bugs.h"
 
@@ -69,7 +70,7 @@ ReservationId ReservationClient::give_out(IssuedReservation given, std::uint64_t
   const bucket::LimitSpec* const spec = served != nullptr ? &served->config.spec : nullptr;
   // Only this node knows the price and the start of a request that it must report.
   const bool carries = spec != nullptr && is_current() &&
-                       (call != 0 ? spec->mode != bucket::Mode::kStrict
+                       (call != 0 ? bucket::kind_of(*spec) != bucket::LimitKind::kStrict
                                   : !spec->takes_reports() && !spec->has_windows());
   if (!given.request || (call == 0 && !carries)) {
     if (given.request) {

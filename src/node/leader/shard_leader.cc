@@ -450,7 +450,7 @@ void ShardLeader::thin_strict(Instant now) {
 void ShardLeader::flush_strict(Instant now) {
   // Behind a change that ends `strict`, a refund would reach the log and not the bucket's owner.
   const auto is_late = [&](const LedgerId& id) {
-    return owned_.changing(id.limit) || !is_strict(id.limit);
+    return owned_.changing(TableId(id).limit()) || !is_strict(id.limit);
   };
   if (!strict_.empty()) {
     answer_not_here({.settles = strict_.take_settles(is_late)}, true);

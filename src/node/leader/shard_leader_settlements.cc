@@ -71,7 +71,9 @@ void ShardLeader::on(NodeId from, const SettlementRequest& request, Instant now)
 std::optional<Settled> ShardLeader::address(SettlementRequest& request, Instant now) const {
   const TokenStore& store = context_.store;
   const Reservation* open = store.reservations().find(request.id);
-  open = open != nullptr ? open : owned_.reservations().find(request.id);
+  if (open == nullptr || open->since + Reservations::kWindow < stamp(now)) {
+    open = owned_.reservations().find(request.id);  // the log forgets only with its next entry
+  }
   std::optional<Tokens>& estimate = request.step.estimate;
   if (open == nullptr) {
     const std::optional<StrictIdRecord> noted = store.request_ids().find(request.id);
@@ -111,7 +113,7 @@ void ShardLeader::settle(NodeId from, const SettlementRequest& request, Instant 
     return owned_.close(request.id);  // a client may repeat its own id, so that one is kept
   } else if (owned_.want(now);
              !rotating() && owned_.in_authority(now) &&
-             !owned_.holds_refunds(request.ledger.limit, request.ledger.key, now) &&
+             !owned_.holds_refunds(TableId(request.ledger).limit(), request.ledger.key, now) &&
              (is_known || request.step == CallStep())) {
     return settle_as_owner(from, request, now);
   }

@@ -27,9 +27,6 @@ bucket::WaitingQueue queue_of(const bucket::LimitSpec& spec) {
           std::max<std::size_t>(SharedLimit::kParkedMost, spec.queue.max_waiting)};
 }
 
-// An excess takes what can be borrowed within this time.
-constexpr base::Duration kExcessWithin = base::milliseconds(250);
-
 }  // namespace
 
 SharedLimit::SharedLimit(const ConfigRecord& config, NodeId self, const Rules& rules,
@@ -421,38 +418,6 @@ bool SharedLimit::is_short(const AcquireRequest& request, Instant now) {
                                   !covers(request.cost, index, now));
 }
 
-Tokens SharedLimit::take_excess(Tokens excess, Instant now) {
-  if (excess == Tokens{} || !config_.spec.takes_excess() || rules_.bug == Bug::kExcessUncharged) {
-    return {};
-  }
-  share_.mint(now);
-  held_.expire(now.fast);
-  Decision level{.verdict = Verdict::kAdmitted};
-  fill(level, {}, 0, now);
-  const Tokens taken = std::clamp(level.remaining - excess_, Tokens{}, excess);
-  wanted(taken, 0, now);
-  excess_ += taken;
-  excess_until_ = now.slow + kExcessWithin;
-  pay_excess(now);
-  return taken;
-}
-
-void SharedLimit::pay_excess(Instant now) {
-  share_.mint(now);
-  held_.expire(now.fast);
-  const Tokens part = std::min(excess_, available(0, now));
-  if (Decision unseen; part > Tokens{} && take(part, 0, now, unseen)) {
-    excess_ -= part;
-  }
-  if (now.slow >= excess_until_ || !borrows()) {
-    excess_ = {};
-  }
-  // Peers may have less than all of it, so it asks for a part at a time.
-  const Tokens next = std::min(excess_, config_.spec.burst.scaled(1, 8));
-  wish({.cost = next}, excess_ > Tokens{} ? excess_until_ : now.slow);
-  all_wished_ = excess_;
-}
-
 bool SharedLimit::can_undo(const AcquireRequest& request) const {
   return held_.empty() || request.peek ||
          std::min(request.cost, held_.available(0)) <= share_.room_for_refunds();
@@ -651,9 +616,7 @@ void SharedLimit::turn(PeerTable& peers, NodeId leader, Instant now, Actions& ou
   borrower_.expire(peers, now);
   peer_count_ = peers.size();
   follow_own_part(now);
-  if (excess_ > Tokens{}) {
-    pay_excess(now);
-  }
+  excess_.pay(*this, now);
   heard_ = heard_ || borrower_.collection().active() || queue_.next_deadline() <= now.slow;
   // A higher class has come to wait since these got their turns (protocol 15.5).
   for (std::size_t i = 1; gate_.is_closed(now.slow) && i <= config_.spec.priorities.size(); ++i) {

@@ -18,6 +18,7 @@
 #include "node/lease/level_estimate.h"
 #include "node/lease/limit_demand.h"
 #include "node/lease/loan_claims.h"
+#include "node/lease/owed_excess.h"
 #include "node/lease/own_part.h"
 #include "node/lease/peer_table.h"
 #include "node/lease/share_bucket.h"
@@ -50,9 +51,8 @@ class SharedLimit {
   [[nodiscard]] bool can_undo(const AcquireRequest& request) const;
   // Gives back what an admitted request took, into the same account (all-or-nothing acquires).
   void undo(const Decision& decision, Account account, Tokens cost);
-  // Takes a cost above an estimate, as far as the limit seems to have tokens (protocol 6.12). What
-  // this node lacks, it borrows afterwards. Returns how much that is in all.
-  Tokens take_excess(Tokens excess, Instant now);
+  // Returns how much of a cost above an estimate is taken, now or in a moment.
+  Tokens take_excess(Tokens excess, Instant now) { return excess_.add(*this, excess, now); }
   bool cancel(Ticket ticket);
   // An acquire of several limits lacks this much here: worth borrowing for until then. All
   // that wait say so once in each `round`, so that they add up.
@@ -155,6 +155,8 @@ class SharedLimit {
   void check_invariants() const;
 
  private:
+  friend class OwedExcess;
+
   [[nodiscard]] bool is_behind_queue(const AcquireRequest& request) const;
   void follow_own_part(Instant now);
   void note_for_own_part(const AcquireRequest& request, Instant now);
@@ -237,7 +239,6 @@ class SharedLimit {
   [[nodiscard]] bool owes_reports() const;
   [[nodiscard]] TokenBorrower::Needs needs(NodeId leader, Instant now) const;
   void wake();
-  void pay_excess(Instant now);
   void serve(Instant now, Actions& out);
   void refuse(const std::vector<bucket::Waiting>& parked, Instant now, Actions& out);
   // Refuses the requests that wait for a loan which the last rounds did not bring.
@@ -276,8 +277,7 @@ class SharedLimit {
   std::set<Ticket> peeks_;  // of the parked
   Tokens wished_;           // the last wish, and all of its round
   Tokens all_wished_;
-  Tokens excess_;  // that is still to be taken
-  TimePoint excess_until_{};
+  OwedExcess excess_;
   std::uint64_t wish_round_ = 0;
   std::size_t wished_class_ = 0;
   TimePoint wished_until_{};

@@ -143,7 +143,8 @@ Settled StrictLimits::settle_one(const StrictSettle& settle, const Context& shar
 Settled StrictLimits::refund(const Reservation& one, const StrictSettle& settle,
                              const bucket::LimitSpec& spec, const Context& shard) {
   const LedgerId bucket = one.bucket;
-  const bool takes_back = settle.calls_off || shard.buckets.version() >= kRealCostVersion;
+  const bool takes_back = settle.calls_off || shard.buckets.version() >= kRealCostVersion ||
+                          bug_ == Bug::kWindowSettled;
   Tokens of_window;
   if (takes_back && !one.settled && !(settle.calls_off && bug_ == Bug::kWindowKeepsRefused)) {
     const Tokens unused = one.reserved - std::min(one.reserved, one.uncounted(settle.actual));

@@ -141,9 +141,7 @@ bool QuotaOwner::decide_new(const Ask& ask, Instant now, DecisionReply& reply,
   if (window == nullptr || awaits_plan(table, take.key, now)) {
     return false;
   }
-  if (logged.calendar != 0) {
-    reply.window_left = log_.windows().left_of(*window, now);
-  }
+  reply.window_left = logged.calendar != 0 ? log_.windows().left_of(*window, now) : Duration(0);
   const bucket::CounterAge& age = table.head.age_of(logged);
   const UnloggedCounters::Key* const known = unlogged.find(take.key);
   bucket::Counter next = known != nullptr ? known->counter.at(age) : logged;
@@ -187,11 +185,12 @@ bool QuotaOwner::decide_new(const Ask& ask, Instant now, DecisionReply& reply,
   if (fits) {
     reply.remaining = std::max(Tokens{}, reply.remaining);  // credit has hidden a debt
     reply.verdict = Verdict::kAdmitted;
-  } else if (policy.blocked()) {
-    reply.retry_after = base::Duration::zero();  // tells its node that the charge is counted
-  } else {
-    reply.retry_after = wait_for(table, policy, take.key, policy.needed({}) + floor, now);
+    return true;
   }
+  // A wait of zero tells the node that a blocked key's charge is counted.
+  reply.retry_after = policy.blocked()
+                          ? base::Duration::zero()
+                          : wait_for(table, policy, take.key, policy.needed({}) + floor, now);
   return true;
 }
 
