@@ -18,13 +18,13 @@ namespace brigade::sim::mix_test {
 // field. A new field of LimitSpec does not compile until it is named here.
 std::set<std::string> fields_of(const bucket::LimitSpec& spec, bool all) {
   const auto& [name, rate, declared, burst, per_key, mode, spread, sizing, lend, fairness,
-               priorities, queue, shadow, window, window_start, sliding, charges, unused_keep,
-               max_keys, keys, in_flight, hold, adapt, ban, max_pause, plans, match, keep_keys,
-               overage, notify_at, count_all, regional, protect, client_reset, keep_in_memory,
-               slow_below_one, exempt, plan] = spec;
-  CHECK_FALSE((exempt || plan != 0));  // only a key's policy has these
-  CHECK_FALSE(unused_keep);            // only a stored limit has it
-  CHECK_FALSE(slow_below_one);         // nodes set it
+               priorities, queue, shadow, window, window_start, sliding, charges, frees,
+               unused_keep, max_keys, keys, in_flight, hold, adapt, ban, max_pause, plans, match,
+               keep_keys, overage, notify_at, count_all, regional, protect, client_reset,
+               keep_in_memory, slow_below_one, charges_excess, exempt, plan] = spec;
+  CHECK_FALSE((exempt || plan != 0));               // only a key's policy has these
+  CHECK_FALSE(unused_keep);                         // only a stored limit has it
+  CHECK_FALSE((slow_below_one || charges_excess));  // nodes set them
   const bucket::LimitSpec plain;
   std::set<std::string> names;
   if (all || spec.has_ceilings()) {
@@ -43,7 +43,7 @@ std::set<std::string> fields_of(const bucket::LimitSpec& spec, bool all) {
   FIELD(window) FIELD(window_start) FIELD(charges) FIELD(max_keys)
   FIELD(keys) FIELD(in_flight) FIELD(hold) FIELD(adapt) FIELD(ban) FIELD(plans) FIELD(match)
   FIELD(keep_keys) FIELD(overage) FIELD(notify_at) FIELD(count_all) FIELD(regional) FIELD(protect)
-  FIELD(max_pause) FIELD(client_reset) FIELD(sliding) FIELD(keep_in_memory)
+  FIELD(max_pause) FIELD(client_reset) FIELD(sliding) FIELD(keep_in_memory) FIELD(frees)
   // clang-format on
 #undef FIELD
                           return names;

@@ -627,7 +627,8 @@ void Clients::plan_settlement(const Call& call, const Part& part,
                   .outcome =
                       step.has("overload") ? bucket::Outcome::kOverload : bucket::Outcome::kOk},
       .machine = step.number("settle_at", static_cast<std::int64_t>(call.machine))};
-  if (part.has_id && step.text("id") == "anew" && step.number("used") == 0 && id->is_kept()) {
+  if (part.has_id && step.text("id") == "anew" && step.number("used") == 0 && part.is_quota &&
+      id->is_kept()) {
     Call& anew = settlement.anew.emplace(Call{.step = step, .id = call.id});
     anew.step.set("used", step.number("cost", 1));
     anew.step.set("id", "once");

@@ -22,6 +22,7 @@ constexpr double kUnlogged = 11;
 constexpr double kInUse = 6;
 // An owner hears within so long that a request does not wait after all (protocol 15.3).
 constexpr double kWaitEnds = 0.15;
+constexpr double kLeastEstimate = 1e-6;    // protocol 6.12
 constexpr std::int64_t kFollowedKeys = 8;  // of one limit
 
 double spent_by(const auto& all) {
@@ -444,6 +445,9 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
   });
   moved_.push_back({.at = conditions_->now, .spent = cost});
   sliding_.add(cost, open.asked, sure > 0, id);
+  if (open.ask.reserves && cost == 0) {
+    sliding_.add(kLeastEstimate, open.asked, false);
+  }
   has_place_ = is_steady;
   if (open.ask.reserves || outlook.slots.most > 0) {
     reserve(id, open, drawn, false, true);

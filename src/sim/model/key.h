@@ -141,6 +141,8 @@ class Key {
     double window_ends = kEndless;
     double untold = 0;  // later reservations that may be open, although no client has their ids
 
+    void follow_terms(const Balance& balance, double hidden);
+    void follow_window(double wall, Era era);
     [[nodiscard]] bool is_kept() const { return kept && billed && !lost; }
     [[nodiscard]] double unused() const { return std::max(0.0, cost - actual.value_or(cost)); }
   };

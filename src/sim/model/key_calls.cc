@@ -1,12 +1,49 @@
 // What becomes of a call after its request: reservations, settlements, charges and reports.
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "sim/model/key.h"
 
 namespace brigade::sim::model {
+namespace {
+
+// Protocol 6.12: it takes what is left, and then the debt that the terms allow.
+std::string judge_excess(const Outlook& outlook, double excess, double overdraft) {
+  const bool is_due =
+      outlook.takes_excess && outlook.is_surely_limited() && outlook.burst.least > 0 &&
+      std::ranges::none_of(std::array{Outlook::kTrouble, Outlook::kChange, Outlook::kShadow,
+                                      Outlook::kLackRoom, Outlook::kHideLevel},
+                           [&](Outlook::May doubt) { return outlook.may_be(doubt); });
+  const double due = is_due ? std::min(excess, outlook.left.least + outlook.debt) : 0;
+  return excess - overdraft < due - kRounding
+             ? "at least " + to_text(due) + " of its excess were to be taken"
+             : "";
+}
+
+}  // namespace
 
 // ---- reservations ----
+
+// Protocol 6.27: a renewal moves the call to the running window, and a bill that users may have
+// exported stays as it is.
+void Key::Reservation::follow_window(double wall, Era era) {
+  constexpr double kExportedAfter = 590;
+  const bool is_later = wall >= window_ends || era.window != first.window;
+  if (is_later && window_ends != kEndless && (renewed || wall >= window_ends + kExportedAfter)) {
+    moves = lost = true;
+    billed = nullptr;
+  }
+}
+
+// `hidden`: what may keep the bucket from having room for a refund, including this reservation.
+void Key::Reservation::follow_terms(const Balance& balance, double hidden) {
+  const Terms& terms = balance.terms();
+  due = due && !moves && terms.has_bucket() && !terms.sliding && balance.era() == first;
+  billed = bills_alike(billed, balance.settings().limit) ? billed : nullptr;
+  const double lack = due ? terms.burst - balance.left().most : 0;
+  room = actual ? room : std::min(room, lack - (hidden + untold - cost));
+}
 
 void Key::reserve(RequestId id, const Open& open, const Pots& drawn, bool is_free,
                   bool is_counted) {
@@ -36,34 +73,20 @@ void Key::reserve(RequestId id, const Open& open, const Pots& drawn, bool is_fre
 }
 
 void Key::follow_reservations(Balance& balance) {
-  const Terms& terms = balance.terms();
   double reserved = 0;
   for (const auto& [id, one] : reservations_) {
     reserved += one.cost;
   }
   for (auto& [id, one] : reservations_) {
-    // Protocol 6.27: a renewal moves the call to the running window, and a bill that users may have
-    // exported stays as it is.
-    constexpr double kExportedAfter = 590;
-    const bool is_later =
-        conditions_->wall.most >= one.window_ends || balance.era().window != one.first.window;
-    if (is_later && one.window_ends != kEndless &&
-        (one.renewed || conditions_->wall.most >= one.window_ends + kExportedAfter)) {
-      one.moves = one.lost = true;
-      one.billed = nullptr;
-    }
+    one.follow_window(conditions_->wall.most, balance.era());
     if (one.moves && one.renewed && !open_.contains(id | kMoved)) {
-      open_[id | kMoved] = {.ask = {.cost = one.cost, .charge = true}, .asked = one.asked};
-      open_[id | kMoved].outlook.first = one.first;
+      const Ask again{.cost = one.cost, .charge = true};
+      open_[id | kMoved] = {.ask = again, .asked = one.asked, .outlook = {.first = one.first}};
       branches_.each(
           [&](Balance& any) { any.may_refund({one.cost, one.first, one.last, one.drawn}); });
     }
-    one.due = one.due && !one.moves && terms.has_bucket() && !terms.sliding &&
-              branches_.is_certain() && balance.era() == one.first;
-    one.billed = bills_alike(one.billed, balance.settings().limit) ? one.billed : nullptr;
-    const double lack = one.due ? terms.burst - balance.left().most - conditions_->lag(terms) : 0;
-    one.room =
-        one.actual ? one.room : std::min(one.room, lack - (reserved + one.untold - one.cost));
+    one.due = one.due && branches_.is_certain();
+    one.follow_terms(balance, reserved + conditions_->lag(balance.terms()));
   }
 }
 
@@ -161,7 +184,7 @@ void Key::charge(const Open& open, Range taken, bool billed, Era counted, Era la
                       std::max(0.0, most - std::max(0.0, outlook.left.least))},
                      outlook.first);
   });
-  sliding_.add(sliding_.has_held_since(open.asked) ? 0 : most, open.asked, false);
+  sliding_.charge(most, open.asked);
   moved_.push_back({.at = conditions_->now, .spent = taken.most});
   for (auto& [id, other] : open_) {
     other.outlook.charged += taken.most;
@@ -178,14 +201,13 @@ void Key::settle(RequestId id, double cost) {
   }
   Reservation& one = found->second;
   slots_.may_end(id);
-  if (one.actual) {
+  if (std::exchange(one.actual, cost)) {
     return;  // a renewal has announced it
   }
   sliding_.may_refund(id, one.cost - cost);
   if (cost > one.cost) {
     ask(id | kExcess, {.cost = cost - one.cost, .charge = true});
   }
-  one.actual = cost;
   disturb();
   branches_.each([&](Balance& balance) {
     if (cost < one.cost) {
@@ -199,8 +221,8 @@ void Key::settle(RequestId id, double cost) {
 void Key::prolong(RequestId id) {
   if (const auto found = reservations_.find(id); found != reservations_.end()) {
     found->second.renewed = true;
+    update();
   }
-  update();
 }
 
 std::string Key::settle_excess(RequestId id, const Reservation& one, const Settlement& reply) {
@@ -219,16 +241,8 @@ std::string Key::settle_excess(RequestId id, const Reservation& one, const Settl
     give_up(id);
     return {};
   }
-  // The rule of protocol 6.12: it takes what is left, and then the debt that the terms allow.
-  const bool is_due = outlook.takes_excess && outlook.is_surely_limited() && !one.free &&
-                      !one.priced && !one.moves && !outlook.may_be(Outlook::kTrouble) &&
-                      !outlook.may_be(Outlook::kChange) && !outlook.may_be(Outlook::kShadow) &&
-                      !outlook.may_be(Outlook::kLackRoom) && !outlook.may_be(Outlook::kHideLevel) &&
-                      outlook.burst.least > 0 && one.first == outlook.last;
-  const double due = is_due ? std::min(cost, outlook.left.least + outlook.debt) : 0;
-  const std::string wrong = cost - reply.overdraft < due - kRounding
-                                ? "at least " + to_text(due) + " of its excess were to be taken"
-                                : "";
+  const bool is_plain = !one.free && !one.priced && !one.moves && one.first == outlook.last;
+  const std::string wrong = is_plain ? judge_excess(outlook, cost, reply.overdraft) : "";
   outlook.may |= one.free ? Outlook::kExempt : 0;
   const bool has_bucket = outlook.burst.most > 0 || outlook.may_be(Outlook::kBlocked);
   const Range taken = Range::of(has_bucket ? cost - reply.overdraft : 0);
@@ -254,8 +268,7 @@ std::string Key::settled(RequestId id, const Settlement& reply) {
   const Reservation& one = found.mapped();
   const bool is_done = reply.verdict == Verdict::kDone;
   settled_at_ = conditions_->now;
-  const std::string untaken =
-      open_.contains(id | kExcess) ? settle_excess(id | kExcess, one, reply) : "";
+  const auto untaken = open_.contains(id | kExcess) ? settle_excess(id | kExcess, one, reply) : "";
   if (open_.contains(id | kMoved)) {
     give_up(id | kMoved);
   }

@@ -69,6 +69,11 @@ void Sliding::add(double cost, double asked, bool is_sure, RequestId id) {
                       .is_sure = is_sure && has_held_since(asked)});
 }
 
+void Sliding::charge(double most, double asked) {
+  add(most, asked, false);
+  bucket_refuses_ = bucket_refuses_ || most > 0;  // it carries the debt
+}
+
 void Sliding::may_refund(RequestId id, double unused) {
   if (const auto one = std::ranges::find(entries_, id, &Entry::id); one != entries_.end()) {
     one->cost.add(-std::max(0.0, unused), 0);
@@ -108,7 +113,7 @@ std::string Sliding::judge(const Ask& ask, const Outlook& outlook, const Told& t
     return is_true ? "" : "it is not " + to_text(wait) + " s until " + until;
   };
   std::string wrong = judge_wait("its window is empty", told.empty_in, 0);
-  if (wrong.empty() && *told.remaining + 1 <= number_) {
+  if (wrong.empty() && *told.remaining + 1 <= number_ && std::fmod(*told.remaining, 1) == 0) {
     wrong = judge_wait("more remain", told.window_left, number_ - std::round(*told.remaining) - 1);
   }
   return wrong.empty() && told.outcome == "empty" && !told.shadow

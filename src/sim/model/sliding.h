@@ -25,6 +25,8 @@ class Sliding {
   // ---- clients ----
   // A request from `asked` was admitted by now, or may have been.
   void add(double cost, double asked, bool is_sure, RequestId id = 0);
+  // A cost that was known afterwards is taken up to this amount, also beyond the number.
+  void charge(double most, double asked);
   // The settlement of that request is sent, and is confirmed. The latter returns whether it has
   // surely lowered an entry that was still open.
   void may_refund(RequestId id, double unused);
