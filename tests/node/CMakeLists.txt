@@ -24,6 +24,7 @@ brigade_test(node
     cluster/overload_detector_test.cc
     cluster/peers_test.cc
     decide/charge_test.cc
+    decide/real_cost_test.cc
     decide/demands_test.cc
     decide/forwarded_settle_test.cc
     decide/parallel_parts_test.cc

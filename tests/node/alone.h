@@ -130,6 +130,12 @@ class Alone {
     const auto reply = node_.settle_reservation(id, Tokens::whole(actual), ticket, now());
     return reply ? *reply : answered(settled_, ticket).reply;
   }
+  SettleReply renew(const ReservationId& id, std::optional<std::int64_t> so_far = std::nullopt) {
+    const Ticket ticket = ++last_ticket_;
+    const auto reply = node_.settle_reservation(
+        {.id = id, .actual = so_far.transform(&Tokens::whole), .renews = true}, ticket, now());
+    return reply ? *reply : answered(settled_, ticket).reply;
+  }
   SettleReply answer_to_settlement(Ticket ticket) { return answered(settled_, ticket).reply; }
   Tokens remaining(const char* name) {
     return acquire({.limit = name, .cost = Tokens::whole(1), .peek = true}).remaining;

@@ -513,9 +513,11 @@ TEST_CASE("a reservation that nobody settles is spent after its time, on every k
   }
 }
 
-TEST_CASE("a settlement above the reservation reports an overdraft and takes nothing") {
+TEST_CASE("with `overdraft: free`, a settlement above the reservation takes nothing") {
   Alone alone;
-  alone.declare({keyed_limit("k", 10)});
+  bucket::LimitSpec spec = keyed_limit("k", 10);
+  spec.frees = true;
+  alone.declare({spec});
   const Decision decision = alone.acquire(reserving(of_key("k", "x", 4)));
   const SettleReply settled = alone.settle(decision.reservation, 9);
   CHECK(settled.refunded == Tokens{});

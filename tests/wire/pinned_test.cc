@@ -34,11 +34,11 @@ constexpr std::array<std::uint64_t, 18> kCommands{
     2059715324497455624U,   // ReturnSession
     14105109729952029675U,  // ReclaimSession
     4946776405984661898U,   // ChangeShares
-    7022656700717452088U,   // Configure
-    4867474354997780991U,   // StrictBatch
+    9942744411769952401U,   // Configure
+    11363117171953062629U,  // StrictBatch
     16420106736926620248U,  // SetOverride
     9397130507566348587U,   // ClearOverride
-    12511222426665887916U,  // Handover
+    3540175165189665674U,   // Handover
     8559808986481509504U,   // CancelHandover
     459236075678446051U,    // RemoveNode
     395568814518029694U,    // SpendAhead
@@ -51,7 +51,7 @@ constexpr std::array<std::uint64_t, 18> kCommands{
 };
 constexpr std::array<std::uint64_t, 22> kRecords{
     5262449215094292828U,   // MetaRecord
-    2394094932414885854U,   // ConfigRecord
+    12961107906893947530U,  // ConfigRecord
     6584520858109390695U,   // std::monostate
     13984658934448326273U,  // SessionRecord
     15709176582016918973U,  // LedgerRecord
@@ -59,7 +59,7 @@ constexpr std::array<std::uint64_t, 22> kRecords{
     1269143438533561050U,   // StrictIdRecord
     1637698510500206728U,   // SetOverride
     6204778528455074562U,   // NodeRecord
-    4422238459014547124U,   // Reservation
+    15967233889454994126U,  // Reservation
     15818692642416747852U,  // BucketsRecord
     3376461199904887284U,   // BucketRecord
     6563111322994765964U,   // KeyRecord
@@ -77,17 +77,17 @@ constexpr std::array<std::uint64_t, 51> kMessages{
     6636437581949915137U,   // OpenSessionRequest
     4026232912481536411U,   // OpenSessionReply
     14639821776631407099U,  // RenewRequest
-    3386054166233389451U,   // RenewReply
+    4719936382172996423U,   // RenewReply
     17107092078656223574U,  // ConfigHint
     8852528140388048291U,   // LeaderHint
     11191927458964968470U,  // RightsNotice
     14257526156055647890U,  // ShrunkNotice
-    11079835077394557850U,  // LeaseRequest
+    2578031563142187395U,   // LeaseRequest
     13846697379202387686U,  // LeaseReply
-    10198062776379844808U,  // DecisionRequests
-    9096294537944016886U,   // DecisionReplies
-    3925374870061799941U,   // ProposeRequest
-    17481081761299417759U,  // ProposeReply
+    11367704110045037351U,  // DecisionRequests
+    8102966620654309749U,   // DecisionReplies
+    518926039653897089U,    // ProposeRequest
+    8800718929629595988U,   // ProposeReply
     14073997648783580514U,  // TransferRequest
     8782160568945710648U,   // TransferReply
     17038408446863123508U,  // SurveyRequest
@@ -95,25 +95,25 @@ constexpr std::array<std::uint64_t, 51> kMessages{
     50066641168889973U,     // ReplicaGone
     14313447198215912095U,  // SnapshotPart
     18243687866992169539U,  // SnapshotHave
-    1586309117633687078U,   // SettlementRequest
+    8678860308963384193U,   // SettlementRequest
     18011314373854787216U,  // SettlementReply
     2650967279215334581U,   // LeaseReturn
     18438375286710550236U,  // LoadNotice
     2893306872178072299U,   // TokensFound
-    11257812325565517051U,  // ForwardedSettleRequest
+    1276089310011032263U,   // ForwardedSettleRequest
     10730151909895294206U,  // ForwardedSettleReply
     9338053160319510646U,   // SlotSettleRequest
-    10303873207680902287U,  // SlotSettleReply
+    5805484991112016560U,   // SlotSettleReply
     6448185814137886394U,   // SlotsQuery
     15242010981609504805U,  // SlotsReport
     10302072397361178259U,  // SlotsEnded
     4352373629925499990U,   // AdaptReports
     4124126637989255208U,   // AdaptNotices
     9993535957252083062U,   // BackupRequest
-    2941334061208924336U,   // BackupReply
+    5094322920548120890U,   // BackupReply
     15462920087915738276U,  // UsageRequest
     3699163063553683074U,   // UsageReply
-    10152058466425776122U,  // SlotRenewRequest
+    3054201142555153617U,   // SlotRenewRequest
     10289109422040559096U,  // SlotRenewed
     8678908347639069495U,   // AdvanceRecall
     1882367828436247617U,   // DeputyRequests

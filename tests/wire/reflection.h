@@ -57,7 +57,13 @@ inline constexpr std::size_t kFields<bucket::KeyTerms> = 7;
 template <>
 inline constexpr std::size_t kFields<bucket::CounterPast> = 5;
 template <>
-inline constexpr std::size_t kFields<node::SettlementRequest> = 14;
+inline constexpr std::size_t kFields<node::SettlementRequest> = 15;
+template <>
+inline constexpr std::size_t kFields<node::CallStep> = 3;
+template <>
+inline constexpr std::size_t kFields<node::Reservation::Renewed> = 5;
+template <>
+inline constexpr std::size_t kFields<node::SlotRenewRequest> = 5;
 template <>
 inline constexpr std::size_t kFields<node::StrictTake> = 15;
 template <>
@@ -192,11 +198,11 @@ auto fields(T& t) {
     return std::tie(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, u, v, w, x, y, z, aa,
                     ab, ac, ad, ae, af, ag);
   } else {
-    static_assert(kCount == 38, "add a branch for this number of fields");
+    static_assert(kCount == 40, "add a branch for this number of fields");
     auto& [a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, u, v, w, x, y, z, aa, ab, ac,
-           ad, ae, af, ag, ah, ai, aj, ak, al, am] = t;
+           ad, ae, af, ag, ah, ai, aj, ak, al, am, an, ao] = t;
     return std::tie(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, u, v, w, x, y, z, aa,
-                    ab, ac, ad, ae, af, ag, ah, ai, aj, ak, al, am);
+                    ab, ac, ad, ae, af, ag, ah, ai, aj, ak, al, am, an, ao);
   }
 }
 

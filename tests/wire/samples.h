@@ -85,6 +85,9 @@ constexpr auto last(base::Breaker::State) {
 constexpr auto last(node::SettleVerdict) {
   return node::SettleVerdict::kNoWay;
 }
+constexpr auto last(node::CallStep::Act) {
+  return node::CallStep::Act::kNote;
+}
 constexpr auto last(node::Applied) {
   return node::Applied::kDuplicate;
 }
@@ -296,13 +299,10 @@ class Sampler {
     value.window_number = up_to(std::int64_t{1} << 47);
   }
   // These fields never leave their process.
-  void fill(node::SettleReply& value) {
-    fill_fields(value);
-    value.uncharged_by = {};
-  }
   void fill(node::StrictAnswer& value) {
     fill_fields(value);
-    value.is_late = value.spared = false;  // never sent
+    value.is_late = value.spared = value.is_held_up = false;
+    value.extra = {};
     value.call = 0;
     value.costlier = false;
   }
@@ -399,7 +399,7 @@ class Sampler {
   void fill(bucket::LimitSpec& value) {
     fill_fields(value);
     value.keys.clear();  // never sent
-    value.exempt = false;
+    value.exempt = value.frees = false;
     value.plan = 0;
     value.max_pause -= value.max_pause % base::milliseconds(1);
     if (value.declared.period > base::Duration::zero()) {
@@ -500,8 +500,10 @@ class Sampler {
     value = value.allowed > 0 ? value : node::SlotAnswer();
   }
   void fill(node::ReservationId& value) {
-    fill_fields(value);
-    value.salt = 0;  // never sent
+    for (std::uint64_t* sent :
+         {&value.node, &value.boot, &value.sequence, &value.secret, &value.user}) {
+      leaves_out() ? void() : fill(*sent);
+    }
   }
 
   // ---- any other struct ----

@@ -365,7 +365,7 @@ TEST_CASE("what a lowered or deleted limit has spent survives a restore") {
   old.admin(DeleteLimit{.name = "deleted"});
   Site next(3, 2);
   next.restore(old.back_up());
-  CHECK(next.left("lowered", "acme") == 0);
+  CHECK(next.left("lowered", "acme") == -100);
   CHECK(next.acquire(of_key("deleted", "acme", 1)).verdict == Verdict::kUnknownLimit);
   next.declare({per("lowered", 1000, 30 * kDayMs), per("deleted", 1000, 30 * kDayMs)});
   CHECK(next.left("lowered", "acme") == 400);

@@ -41,7 +41,7 @@ bool done(const AdminReply& reply) {
 std::int64_t left(Alone& alone, const std::string& limit, const char* key = "acme") {
   AcquireRequest look = of_key(limit.c_str(), key, 1);
   look.peek = true;
-  return alone.acquire(look).remaining.floor();
+  return std::max<std::int64_t>(0, alone.acquire(look).remaining.floor());  // as clients see it
 }
 
 // Tests take less than a second of the node's time, in which a token is minted.

@@ -75,7 +75,8 @@ class Pair {
     return taken;
   }
 
-  Alone keeper;
+  // At the last release's version, the node keeps the reservations of every kind of rate.
+  Alone keeper{Bug::kNone, 1, 0, 0, kOldestVersion};
   bool reached = true;
   int answers_to_lose = 0;
 

@@ -64,7 +64,7 @@ class Shop : public Alone {
   std::int64_t left(const char* key = kKey) {
     AcquireRequest look = of_key("app", key, 1);
     look.peek = true;
-    return acquire(look).remaining.floor();
+    return std::max<std::int64_t>(0, acquire(look).remaining.floor());  // as clients see it
   }
   // Whether the key has this much, plus no more than an in-memory bucket refills during a test.
   bool has(const Kind& kind, std::int64_t expected, const char* key = kKey) {

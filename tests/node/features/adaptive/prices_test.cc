@@ -81,7 +81,7 @@ TEST_CASE("a refund is at the price that was paid") {
     CHECK(alone.settle(part.reservation, 10).refunded == Tokens::whole(30));
     const SettleReply over = alone.settle(more.reservation, 13);
     CHECK(over.refunded == Tokens{});
-    CHECK(over.overdraft == Tokens::whole(3));
+    CHECK(over.overdraft == Tokens{});
     CHECK(alone.remaining(name).as_double() == doctest::Approx(2000 - 20 * 20).epsilon(0.005));
   }
 }

@@ -139,7 +139,7 @@ TEST_CASE("the excess of a reservation whose id was repeated is billed once") {
   const Decision first = api.acquire(request);
   const Decision second = api.acquire(request);
   const SettleReply told = api.settle(first.reservation, 7);
-  CHECK(told.overdraft == Tokens::whole(reserved == 0 ? 7 : 0));
+  CHECK(told.overdraft == Tokens{});
   CHECK(api.settle(second.reservation, 7).overdraft == told.overdraft);
   CHECK(api.logged("ann") == 7);
 }
