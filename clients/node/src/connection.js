@@ -99,12 +99,12 @@ class Connection {
     return pong;
   }
 
-  // Like ping(), but it keeps no program from ending.
-  probe(ms) {
-    const pong = this.ping(ms);
+  // Like ping(), or ask() if it has `bytes`, but on an open connection it keeps no program from ending.
+  probe(ms, bytes = undefined) {
+    const answer = bytes ? this.ask(bytes, ms) : this.ping(ms);
     if (!this.closed) this.pending.at(-1).isProbe = true;
     this.#restIfProbing();
-    return pong;
+    return answer;
   }
 
   #restIfProbing() {

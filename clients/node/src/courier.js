@@ -20,6 +20,9 @@ const REFUSED = -1;
 /** @type {Set<Courier>} */
 const working = new Set();
 const drainAll = () => working.forEach((courier) => courier.drain());
+// A connection that is opening keeps the program alive, even after unref(). So couriers that reach no node pause together.
+/** @type {Set<Promise<unknown>>} */
+const greetings = new Set();
 
 class Courier {
   #client;
@@ -91,13 +94,14 @@ class Courier {
     if (working.delete(this) && working.size === 0) process.off('beforeExit', drainAll);
   }
 
-  /** @param {number} ends only a drain keeps the program alive between batches */
+  /** @param {number} ends only a drain keeps the program alive */
   async #work(ends) {
     const {nodes} = this.#client;
     let [node] = this.#bestFirst();
     let pause = PAUSE_MS;
     let failures = 0;
     let refusals = 0;
+    let misses = 0; // failures in a row
     while (!this.#backlog.isEmpty && performance.now() < ends) {
       const jobs = this.change((backlog, now) => backlog.due(now, BATCH));
       const opening = failures + 1 >= nodes.length ? OPENING_MS : node.openingMs; // a silent node must not hold up the others
@@ -109,6 +113,8 @@ class Courier {
         node = nodes[(nodes.indexOf(node) + 1) % nodes.length];
       }
       if (jobs.length > 0) pause = done > 0 || ends < Infinity ? PAUSE_MS : Math.min(2 * pause, PAUSE_MAX_MS);
+      if (jobs.length > 0) misses = done > 0 ? 0 : misses + 1;
+      if (ends === Infinity && misses > 0 && misses % nodes.length === 0) while (greetings.size > 0) await Promise.all(greetings);
       if (!this.#backlog.isEmpty && done < BATCH) await sleep(pause, undefined, {ref: ends < Infinity});
     }
   }
@@ -125,10 +131,14 @@ class Courier {
     const [{connecting}, borrows] = [this.#client, node.shortUntil > performance.now()]; // this process has no socket to spare
     const connection = borrows ? node.connection(connecting, within(greetedMs)) : new Connection(node, connecting, within(greetedMs));
     this.#connections.add(connection);
-    const pong = await connection.ping(within(greetedMs));
+    const isBackground = ends === Infinity;
+    const greeting = isBackground ? connection.probe(greetedMs) : connection.ping(within(greetedMs));
+    greetings.add(greeting);
+    const pong = await greeting;
+    greetings.delete(greeting);
     const taken = pong === 'PONG' ? this.change((backlog, now) => backlog.take(jobs, now)) : [];
     const done = await Promise.all(taken.map(async ({job, words}) => {
-      const answer = await connection.ask(encode(words), within(ANSWERING_MS));
+      const answer = await (isBackground ? connection.probe(ANSWERING_MS, encode(words)) : connection.ask(encode(words), within(ANSWERING_MS)));
       return this.change((backlog, now) => backlog.answered(job, answer, now, this.#client.nodes.length > 1 ? node.address : ''));
     }));
     if (!borrows) connection.close();
