@@ -2,6 +2,8 @@ package brigade
 
 import (
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"time"
 )
@@ -16,6 +18,7 @@ type limitFacts struct {
 	source       string // local for a spread limit, home or strict for one with an owner; empty: unknown
 	withoutSlots bool
 	adapts       bool // it has asked for a report, or a ceiling has refused
+	hasSlowKeys  bool // some reply has shown a window of an hour or more, which may be that of a key's plan
 	traits
 	toldAt time.Time // when a node has told the traits
 }
@@ -62,6 +65,20 @@ func (l *limits) noteTraits(parts []taking, answer []any) {
 				if facts.traits != told || time.Since(facts.toldAt) > traitsTrusted {
 					facts.traits, facts.toldAt = told, time.Now()
 				}
+				return facts
+			})
+		}
+	}
+}
+
+// notePolicy takes the header RateLimit-Policy, whose items are like "api";q=2000;w=2.
+func (l *limits) notePolicy(policy string) {
+	for item := range strings.SplitSeq(policy, ",") {
+		name, terms, _ := strings.Cut(item, ";")
+		_, window, _ := strings.Cut(terms, ";w=")
+		if seconds, _ := strconv.ParseInt(window, 10, 64); seconds >= slowWindowMs/1000 {
+			l.learn(strings.Trim(name, `" `), func(facts limitFacts) limitFacts {
+				facts.hasSlowKeys = true
 				return facts
 			})
 		}

@@ -20,7 +20,7 @@ func (c *Client) AcquireRefundable(ctx context.Context, parts []Part, arrival *A
 func (c *Client) acquireForMiddleware(ctx context.Context, parts []Part, arrival *Arrival, mayBeRefused bool) (Decisions, error) {
 	wanted, sent := takings(parts), slices.Clone(parts)
 	for i, part := range parts {
-		told := c.limits.of(part.Limit).traits
+		told := c.limits.of(part.Limit)
 		wanted[i].refundable = part.cost() > 0 && told.refunds(mayBeRefused)
 		sent[i].Reserve = part.Reserve || wanted[i].refundable && !told.refundsByReport()
 	}

@@ -120,6 +120,7 @@ func (c *Client) acquireAll(ctx context.Context, asked *command) (Decisions, err
 		decisions.Results = append(decisions.Results, one)
 	}
 	if policy, has := answer[5].(string); has {
+		c.limits.notePolicy(policy)
 		decisions.Headers = map[string]string{"RateLimit-Policy": policy, "RateLimit": answer[6].(string)}
 	}
 	return decisions, nil

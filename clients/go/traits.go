@@ -39,16 +39,16 @@ func (t traits) isKnown() bool {
 
 // refunds is whether a middleware must be able to take a request back: from a quota if it fails, and from any limit that refills
 // slowly if something later may refuse it. A regional quota's reservation would send every request to its owner.
-func (t traits) refunds(mayBeRefused bool) bool {
-	switch t.kind {
+func (f limitFacts) refunds(mayBeRefused bool) bool {
+	switch f.kind {
 	case "":
 		return true
 	case "quota":
-		return mayBeRefused || t.mode != "regional"
+		return mayBeRefused || f.mode != "regional"
 	case "sliding":
 		return mayBeRefused
 	default: // the plans of a blocked limit may have any window
-		return mayBeRefused && (t.isSlow || t.isBlocked)
+		return mayBeRefused && (f.isSlow || f.isBlocked || f.hasSlowKeys)
 	}
 }
 

@@ -24,6 +24,8 @@ LIMITS = """limits:
   - {name: short-rate, per: key, rate: 3/30m}
   - {name: quick, per: key, rate: 10/s, burst: 2}
   - {name: plans, per: key, rate: 0, keys: {small: {rate: 10/d, burst: 10}, large: {rate: 20/d, burst: 20}}}
+  - {name: tiered, per: key, rate: 100/m, keys: {slow: {rate: 10/d, burst: 10}}}
+  - {name: closed, per: key, rate: 0, keys: {fast: {rate: 10/50m, burst: 10}}}
   - {name: window, per: key, rate: 1000/d, window: sliding}
   - {name: short-window, per: key, rate: 1000/30m, window: sliding}
   - {name: second, per: key, rate: 10/s, window: sliding}

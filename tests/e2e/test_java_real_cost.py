@@ -34,6 +34,8 @@ LIMITS = """limits:
   - {name: once, per: key, rate: 1/d}
   - {name: hundred, per: key, rate: 1/d, burst: 100}
   - {name: slot, per: key, in_flight: 1, hold: 2s}
+  - {name: tiered, per: key, rate: 100/m, keys: {slow: {rate: 10/d, burst: 10}}}
+  - {name: closed, per: key, rate: 0, keys: {fast: {rate: 10/50m, burst: 10}}}
   - {name: planned, per: key, rate: 0, keys: {small: {rate: 2/d}, large: {rate: 5/d}}}
 """
 SERVERS = {"tomcat": "org.springframework.boot.tomcat.autoconfigure.servlet.TomcatServletWebServerAutoConfiguration",
@@ -204,6 +206,13 @@ def test_a_route_refusal_is_refunded(site: Site, node: Node, page: str | None) -
     assert [status for status, *_ in replies] == [200, 429, 429, 429]
     assert (replies[-1][1]["Brigade-Limit"], int(replies[-1][1]["Retry-After"]) > 3600) == ("once", True)
     until(lambda: [spent(node, limit, site.key) for limit in ("strict", "shared", "daily", "sliding")] == [1] * 4, "all are refunded")
+
+
+@with_routes
+@pytest.mark.parametrize(("limit", "key"), [("tiered", "slow"), ("closed", "fast")])
+def test_a_route_refusal_is_refunded_to_a_plan(site: Site, node: Node, limit: str, key: str) -> None:
+    assert site.served(3, limits=limit, route="once", key=key) == 1
+    until(lambda: peek(node, limit, key)[1] == 9, "both refusals are refunded")
 
 
 def test_no_request_overtakes_the_settlement_of_the_last(site: Site) -> None:

@@ -38,6 +38,8 @@ LIMITS = """limits:
   - {name: metered, per: key, window: year, burst: 10, overage: 90}
   - {name: jobs, per: key, in_flight: 1, hold: 3s}
   - {name: members, rate: 0, per: key, plans: {small: {rate: 2/d}, large: {rate: 5/d}}, keys: {ann: small, acme: large}}
+  - {name: tiered, per: key, rate: 100/m, keys: {slow: {rate: 10/d, burst: 10}}}
+  - {name: closed, rate: 0, per: key, keys: {fast: {rate: 10/50m, burst: 10}}}
   - {name: ceiling, adapt: {per: node, min: 1000/s}}
 """
 

@@ -27,7 +27,7 @@ from brigade import AsyncClient, Client, Limit, _backlog, _renewals, set_used
 from brigade._calls import end_calls
 from brigade._http import HttpLimit
 from brigade._local_buckets import STEPS, SlidingWindow, Terms
-from brigade._route_limits import note_verdict
+from brigade._route_limits import Reserving, call_off, note_verdict
 
 __all__ = ["relays"]  # a fixture
 pytestmark = pytest.mark.skipif(not INSTALLED["python"], reason=REASON)
@@ -40,6 +40,8 @@ LIMITS = """limits:
   - {name: words, per: key, window: year, burst: 100}
   - {name: money, per: key, window: year, burst: 100}
   - {name: once, per: key, rate: 1/d, burst: 1}
+  - {name: tiered, per: key, rate: 100/m, keys: {slow: {rate: 10/d, burst: 10}}}
+  - {name: closed, per: key, rate: 0, keys: {fast: {rate: 10/50m, burst: 10}}}
 """
 SITES = ["uvicorn --factory costs:fastapi_site", "gunicorn costs:flask_site()", "gunicorn costs:django_site()", "uvicorn --factory costs:django_asgi_site"]
 PATIENT_MS = 1000 * PATIENCE
@@ -194,6 +196,17 @@ def served(limiter: HttpLimit) -> tuple[Any, Any]:
     request = SimpleNamespace(environ={"REQUEST_METHOD": "GET"}, method="GET")
     note_verdict(request.environ, verdict := limiter._judge(request, "/"), beside_route=False)
     return request, verdict
+
+
+@pytest.mark.parametrize(("limit", "key"), [("tiered", "slow"), ("closed", "fast")])
+def test_a_later_refusal_is_refunded_to_a_plan(relays: Relays, nodes: list[Node], monkeypatch: pytest.MonkeyPatch, limit: str, key: str) -> None:
+    monkeypatch.setattr(Reserving, "is_on", True)
+    with Client(relays.addresses, timeout_ms=PATIENT_MS) as client:
+        limiter = HttpLimit(client, limits=[Limit(limit, lambda _: key)])
+        for _ in range(3):
+            call_off([verdict := served(limiter)[1]])
+            end_calls(verdict.calls)
+    assert peek(nodes[0], limit, key)[1] == 10
 
 
 def test_a_request_does_not_overtake_the_refund_of_the_last(relays: Relays) -> None:

@@ -126,6 +126,7 @@ class Client {
     const results = each.map((one, i) => acquired(one, found.node?.address ?? null, parts[i].cost, arrival));
     if (admitted) results.forEach((one, i) => this.#limits.note(parts[i].limit, one, !parts[i].reserve));
     if (admitted) results.forEach((one, i) => this.#equip(one, parts[i], found, i));
+    if (policy) this.#limits.notePolicy(policy);
     const headers = policy ? {'RateLimit-Policy': policy, 'RateLimit': state} : {};
     const decisions = {decided: true, admitted: admitted === 1, retryAfterMs, refusedBy, reason, results, headers};
     return Object.defineProperty(decisions, CALL_OFF, {value: () => this.#callOff(found)});

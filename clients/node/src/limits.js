@@ -3,6 +3,8 @@
 
 const LIMITS_MAX = 4096; // CL.THROTTLE makes a limit of every set of numbers; beyond this many, all are forgotten
 const TRUSTED_MS = 10_000; // after which a limit's traits are asked for again
+const LONG_MS = 3_590_000; // an hour, less what a rate's rounding may take
+const POLICY = /"([^"]+)";q=\d+;w=(\d{4,})/g; // an item of RateLimit-Policy whose window may be long
 
 // As an option of an acquire, it asks for the limit's traits. The admissions of that limit then have them under this name.
 const TRAITS = Symbol('brigade.traits');
@@ -15,6 +17,7 @@ const TRAITS = Symbol('brigade.traits');
  * @property {number} holdMs 0 without slots
  * @property {boolean} charges a cost above the estimate
  * @property {boolean} isBlocked only keys with terms of their own pass
+ * @property {boolean} [hasSlowKeys] some reply has shown a long window, which may be that of a key's plan
  */
 /** @typedef {import('./client').Decision<any> & {[TRAITS]?: Traits} & import('./local_rates').Settling} Tracked */
 
@@ -64,7 +67,17 @@ class Limits {
    */
   learn(name, traits, now) {
     const limit = this.#known.get(name);
-    if (limit?.traitsDue !== undefined) Object.assign(limit, {traits, traitsDue: now + TRUSTED_MS});
+    if (limit?.traitsDue === undefined) return;
+    traits.hasSlowKeys = limit.traits?.hasSlowKeys;
+    Object.assign(limit, {traits, traitsDue: now + TRUSTED_MS});
+  }
+
+  /** @param {string} policy */
+  notePolicy(policy) {
+    for (const [, name, seconds] of policy.matchAll(POLICY)) {
+      const traits = this.traitsOf(name);
+      if (traits && 1000 * Number(seconds) >= LONG_MS) traits.hasSlowKeys = true;
+    }
   }
 
   /** @param {string} name */
@@ -99,6 +112,7 @@ class Limits {
   }
 }
 
+exports.LONG_MS = LONG_MS;
 exports.Limits = Limits;
 exports.TRAITS = TRAITS;
 exports.traitsIn = traitsIn;

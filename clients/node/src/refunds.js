@@ -1,6 +1,7 @@
 'use strict';
 // Which fixed costs a middleware may have to take back: a quota's if the request fails, and those of long limits if a route's limit or a
 // gate refuses it later. That can cost a settlement for each request, so a limit's traits decide.
+const {LONG_MS} = require('./limits');
 
 /** @typedef {import('./limits').Traits} Traits */
 
@@ -10,7 +11,6 @@ const REFUNDABLE = Symbol('brigade.refundable');
 const CALL_OFF = Symbol('brigade.callOff');
 // A method of what begin() returns for an undecided, refundable call: it will not be taken back, so its report need not wait for its end.
 const FIX = Symbol('brigade.fix');
-const LONG_MS = 3_590_000; // an hour, less what a rate's rounding may take
 
 const routeLimits = {
   exist: false,
@@ -22,7 +22,7 @@ const routeLimits = {
 function isRefundable(traits) {
   if (!traits) return true;
   if (traits.kind === 'quota') return traits.mode !== 'regional' || routeLimits.exist; // a reservation must go to the far owner
-  return routeLimits.exist && (traits.kind === 'sliding' || traits.windowMs >= LONG_MS);
+  return routeLimits.exist && (traits.kind === 'sliding' || traits.windowMs >= LONG_MS || traits.isBlocked || traits.hasSlowKeys === true);
 }
 
 /** @param {Traits | undefined} traits */

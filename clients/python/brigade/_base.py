@@ -345,6 +345,8 @@ class BaseClient:
         if admitted and any(part.refundable for part in parts):
             results = tuple(self._kept(request, answer, index, one) for index, one in enumerate(results))
         headers = {"RateLimit-Policy": policy, "RateLimit": state} if policy else {}
+        if policy:
+            self._limits.note_policy(policy)
         return Decisions(True, admitted == 1, retry_after_ms, refused_by, reason, results, headers)
 
     def _peek(self, limit, key, cost, priority):

@@ -249,7 +249,7 @@ class HttpLimit(RefusalPages):
     def _reserve_of(self, limit, cost):
         """A fixed cost of 0 has nothing to refund, and a node would refuse its reservation at an empty bucket."""
         limits = self._known_limits()
-        is_refundable = Reserving.applies_to(limits.follow(limit.name)) if limits else Reserving.is_on
+        is_refundable = Reserving.applies_to(limits.follow(limit.name), limits.has_slow_keys(limit.name)) if limits else Reserving.is_on
         return limit.used is not None or bool(limit.reserve) or (is_refundable and cost != 0 and limit.name not in self._adaptive and REFUNDABLE)
 
     def _tell_gates(self, request, priorities):

@@ -1,6 +1,7 @@
 """What a client has learned about its limits from their decisions. Does no I/O; threads share it without a lock."""
 
 import math
+import re
 import time
 import typing
 from collections.abc import Sequence
@@ -10,6 +11,7 @@ from ._routes import LIMITS_MAX
 
 TRUSTED = 10.0  # seconds after which a limit's traits are asked for again
 LONG = 3590.0  # seconds of an hourly rate's window, which the node's rounding may shorten
+POLICY = re.compile(r'"([^"]+)";q=\d+;w=(\d{4,})')  # an item of RateLimit-Policy whose window may be long
 
 
 class Traits(typing.NamedTuple):
@@ -36,6 +38,7 @@ class Limits:
         self._without_slots: dict[object, bool] = {}
         self._traits: dict[object, Traits] = {}
         self._stale_at: dict[object, float] = {}  # of the limits whose traits are needed
+        self._with_slow_keys: set[object] = set()  # only declared limits have a policy, so they are few
 
     def note_source(self, limit: object, source: str) -> None:
         if source in ("local", "home", "strict"):  # the others do not tell the limit's kind
@@ -64,6 +67,13 @@ class Limits:
         self.follow(limit)
         self._traits[limit] = Traits(kind, mode, window_ms / 1000, hold_ms / 1000, overdraft == 1, blocked == 1)
         self._stale_at[limit] = time.monotonic() + TRUSTED
+
+    def note_policy(self, policy: str) -> None:
+        """The traits have only the limit's own window, and a key's plan may have a longer one."""
+        self._with_slow_keys.update(limit for limit, window in POLICY.findall(policy) if int(window) >= LONG)
+
+    def has_slow_keys(self, limit: object) -> bool:
+        return limit in self._with_slow_keys
 
     def traits(self, limit: object) -> Traits | None:
         return self._traits.get(limit)

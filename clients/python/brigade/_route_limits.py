@@ -28,11 +28,11 @@ class Reserving:
     is_on = False  # this process has a route's limit or a gate, whose refusals are refunded
 
     @classmethod
-    def applies_to(cls, traits: Traits | None) -> bool:
+    def applies_to(cls, traits: Traits | None, has_slow_keys: bool) -> bool:
         """A quota also refunds a request that fails, unless it is regional: its reservations must go to a far owner."""
         if traits is None or (traits.is_quota and traits.mode != "regional"):
             return True
-        return cls.is_on and (traits.kind == "sliding" or traits.refills_slowly)
+        return cls.is_on and (traits.kind == "sliding" or traits.refills_slowly or traits.is_blocked or has_slow_keys)
 
 
 def call_off(admissions: Sequence[Any]) -> None:

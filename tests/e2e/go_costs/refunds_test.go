@@ -94,6 +94,16 @@ func TestARouteLimitsRefusalIsRefundedAlsoIfItsPageFails(t *testing.T) {
 	}
 }
 
+func TestARouteLimitsRefusalIsRefundedToAPlan(t *testing.T) {
+	for limit, key := range map[string]string{"tiered": "slow", "closed": "fast"} {
+		s := newSite()
+		route := brigadehttp.New(s.Client, brigadehttp.Options{Limits: []brigadehttp.Limit{fixed("once", limit)}, ForRoute: true})
+		expect(t, limit+" serves", served(s.limited(route(answering(200)), fixed("rate", "plans"), fixed(limit, key)), 3), 1)
+		s.Close()
+		expect(t, limit, left(limit, key), 9)
+	}
+}
+
 func TestAGatesRefusalIsRefundedToASlidingWindow(t *testing.T) {
 	s := newSite()
 	gate := s.Gate("brief", 1)

@@ -90,6 +90,16 @@ for (const framework of FRAMEWORKS) {
   }
 }
 
+for (const [limit, key] of [['tiered', 'slow'], ['closed', 'fast']]) {
+  test(`a route's refusal is refunded to a plan of the limit ${limit}`, PATIENT, async (t) => {
+    const {client} = await relayed(t);
+    const visit = await site(t, 'express', {client, limit, key: () => key}, (request, response) => response.send('hello'),
+      {client, limit: 'once', key: () => t.name});
+    assert.deepEqual(await statuses(visit, 3), [200, 429, 429]);
+    await until(t, async () => (await client.peek(limit, {key})).remaining === 9);
+  });
+}
+
 test('a refusal that answers by itself, and returns later, is refunded', PATIENT, async (t) => {
   const [{client}, key] = [await relayed(t), () => t.name];
   const refusal = ({res}) => new Promise((resolve) => res.on('close', () => setImmediate(resolve)).sendStatus(429));

@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Pattern;
 
 /** What a client has learned about its limits from their decisions. */
 final class Limits {
@@ -11,6 +12,7 @@ final class Limits {
     static final int KNOWN_MAX = 4096;
 
     private static final long TRUSTED = 10 * Background.SECOND; // after so long, traits are asked for again
+    private static final Pattern POLICY = Pattern.compile("\"([^\"]+)\";q=\\d+;w=(\\d{4,})"); // an item whose window may be long
 
     private record Facts(String source, boolean lacksSlots) {
     }
@@ -19,6 +21,7 @@ final class Limits {
     private final Map<String, Facts> known = new ConcurrentHashMap<>();
     private final Set<String> adapting = ConcurrentHashMap.newKeySet(); // only declared limits can, so they are few
     private final Set<String> tracked = ConcurrentHashMap.newKeySet(); // whose traits are needed
+    private final Set<String> withSlowKeys = ConcurrentHashMap.newKeySet(); // the traits lack the windows of plans
     private final Map<String, Traits> traits = new ConcurrentHashMap<>();
 
     /** Makes the limit's acquires ask for its traits. */
@@ -48,6 +51,15 @@ final class Limits {
                 traits.put(parts.get(i).limit(), told);
             }
         }
+        if (!each.isEmpty() && answer instanceof List<?> fields && fields.get(4) instanceof List && fields.get(5) instanceof String policy) {
+            notePolicy(policy);
+        }
+    }
+
+    /** Takes the header RateLimit-Policy. */
+    private void notePolicy(String policy) {
+        POLICY.matcher(policy).results().filter(item -> Double.parseDouble(item.group(2)) * Background.SECOND >= Traits.SLOW)
+                .forEach(item -> withSlowKeys.add(item.group(1)));
     }
 
     /** The latest, however old. Null while they are unknown. */
@@ -57,7 +69,7 @@ final class Limits {
 
     /** As {@link Traits#needsReservation}. A reservation is right for every kind of limit. */
     boolean needsReservation(String limit, boolean mayBeRefused) {
-        return !(traitsOf(limit) instanceof Traits told) || told.needsReservation(mayBeRefused);
+        return !(traitsOf(limit) instanceof Traits told) || told.needsReservation(mayBeRefused, withSlowKeys.contains(limit));
     }
 
     /** False if its traits say that it has no slots. */

@@ -14,8 +14,9 @@ import java.util.List;
  * @param heardAt when they came
  */
 record Traits(String kind, String mode, long window, long hold, boolean charges, boolean isBlocked, long heardAt) {
+    static final long SLOW = 3590 * Background.SECOND; // an hour, less what a rounded rate may lose
+
     private static final int ELEMENT = 10;
-    private static final long SLOW = 3590 * Background.SECOND; // an hour, less what a rounded rate may lose
 
     /** Takes one limit's part of an answer, and returns null if that has none. */
     static Traits of(Object result) {
@@ -43,11 +44,12 @@ record Traits(String kind, String mode, long window, long hold, boolean charges,
      * Whether a refund needs a reservation, and is worth a settlement for each request. That of a regional quota goes to a distant owner.
      *
      * @param mayBeRefused by a route limit or a gate; otherwise only a failure is refunded
+     * @param hasSlowKeys whether some key's own window is long
      */
-    boolean needsReservation(boolean mayBeRefused) {
+    boolean needsReservation(boolean mayBeRefused, boolean hasSlowKeys) {
         if (isQuota()) {
             return mode.equals("shared") || mayBeRefused && !isStrictQuota();
         }
-        return mayBeRefused && (slides() || window >= SLOW);
+        return mayBeRefused && (slides() || window >= SLOW || isBlocked || hasSlowKeys);
     }
 }
