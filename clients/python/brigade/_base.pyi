@@ -6,10 +6,13 @@ from collections.abc import Iterable, Mapping
 from typing import Literal, NamedTuple
 
 from ._gate import Gate
-from ._requests import RequestError as RequestError
 
 type Cost = float | decimal.Decimal | fractions.Fraction
 type Fate = Literal["admit", "refuse"]
+
+class RequestError(Exception):
+    code: str
+    def __init__(self, answer: object) -> None: ...
 
 @dataclasses.dataclass(frozen=True)
 class Decision:
