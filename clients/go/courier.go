@@ -176,7 +176,9 @@ func (c *courier) deliver(n *node, jobs []*job, greeted time.Duration, ends time
 		}
 	}
 	for i, j := range jobs {
-		if sent[i] != nil {
+		if sent[i] == nil { // another delivery has taken it, which is no fault of the node
+			done++
+		} else {
 			answer := connection.await(context.Background(), sent[i], within(greeted+answering))
 			c.change(func(b *backlog, now time.Time) {
 				if b.answered(j, answer, now, n, len(c.client.nodes) > 1) {

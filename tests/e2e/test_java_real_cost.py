@@ -226,6 +226,17 @@ def test_no_request_overtakes_the_settlement_of_the_last(site: Site) -> None:
     assert end_visit(second) == 200
 
 
+def test_no_retry_overtakes_a_strict_quotas_refund(site: Site) -> None:
+    site.meet("strict")
+    site.relays.reports.clear()
+    assert site.ask(limits="strict", cost=10000, do="status:500")[0] == 500
+    until(lambda: any(b"BRIGADE.USED" in command for command in site.relays.commands), "the refund is under way")
+    retry = site.begin(limits="strict", cost=10000)
+    until(lambda: len(site.heard("BRIGADE.ACQUIREALL")) == 3, "the node has refused the retry")
+    site.relays.reports.set()
+    assert [end_visit(retry), site.ask(limits="strict")[0]] == [200, 429]
+
+
 # Renewals and settlements
 
 @pytest.mark.parametrize("limit", ["strict", "shared", "daily", "sliding"])

@@ -224,6 +224,19 @@ def test_a_request_does_not_overtake_the_refund_of_the_last(relays: Relays) -> N
         end_calls(second.result()[1].calls)
 
 
+def test_a_retry_does_not_overtake_a_strict_quotas_refund(relays: Relays) -> None:
+    key = next(KEYS)
+    with Client(relays.addresses, timeout_ms=PATIENT_MS) as client, concurrent.futures.ThreadPoolExecutor() as pool:
+        limiter = HttpLimit(client, limits=[Limit("bill", lambda _: key, cost=50)])
+        end_calls(served(limiter)[1].calls, RuntimeError())  # only the first request is reserved
+        relays.reports.clear()
+        end_calls(served(limiter)[1].calls, RuntimeError())
+        retry = pool.submit(served, limiter)
+        until(lambda: any(b"empty" in decision for decision in relays.decisions), "the node refuses the retry")
+        relays.reports.set()
+        assert [retry.result()[1].status, served(limiter)[1].status] == [None, 429]
+
+
 @pytest.mark.parametrize(("limit", "passed"), [("words", 20), ("window", 10)])
 def test_in_an_outage_a_failed_request_is_free_only_for_a_quota(relays: Relays, limit: str, passed: int) -> None:
     def fails() -> bool:

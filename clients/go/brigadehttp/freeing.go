@@ -22,6 +22,7 @@ type freeing struct {
 type bucket struct {
 	underWay atomic.Int64
 	refunds  atomic.Bool // its settlements may give tokens back, and not only slots
+	isQueued atomic.Bool // a strict quota's refund may still be in the backlog
 	freedAt  atomic.Pointer[time.Time]
 }
 
@@ -47,9 +48,21 @@ func (f *freeing) note(part brigade.Part, refunds bool, settled <-chan struct{})
 	if refunds {
 		b.refunds.Store(true)
 	}
+	select {
+	case <-settled: // it had no reservation to settle
+		if refunds {
+			b.isQueued.Store(true)
+		}
+	default:
+	}
+	b.follow(func() { <-settled })
+}
+
+// follow counts a settlement as under way until await returns.
+func (b *bucket) follow(await func()) {
 	b.underWay.Add(1)
 	go func() {
-		<-settled
+		await()
 		now := time.Now()
 		b.freedAt.Store(&now)
 		b.underWay.Add(-1)
@@ -57,13 +70,16 @@ func (f *freeing) note(part brigade.Part, refunds bool, settled <-chan struct{})
 }
 
 // hasFreed is whether a settlement that may lift a refusal with this reason has ended since asked. It waits until ends for one that is
-// under way.
-func (f *freeing) hasFreed(part brigade.Part, reason string, asked, ends time.Time) bool {
+// under way. A refund in the backlog needs flush, since the courier may pause for longer than that.
+func (f *freeing) hasFreed(part brigade.Part, reason string, asked, ends time.Time, flush func()) bool {
 	f.mutex.Lock()
 	b := f.buckets[bucketName(part)]
 	f.mutex.Unlock()
 	if b == nil || reason != "no_slot" && !(reason == "empty" && b.refunds.Load()) {
 		return false
+	}
+	if reason == "empty" && b.isQueued.Swap(false) {
+		b.follow(flush)
 	}
 	for ; time.Now().Before(ends); time.Sleep(time.Millisecond) {
 		underWay := b.underWay.Load()

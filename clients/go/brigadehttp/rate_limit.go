@@ -269,7 +269,7 @@ func (g *gate) acquire(visit context.Context, parts []brigade.Part, arrival *bri
 		decisions, err := acquire(ctx, parts, arrival)
 		for _, part := range parts {
 			refuses := decisions.Decided && decisions.RefusedBy == part.Limit
-			isFreed = isFreed || refuses && asks < asksMax && g.freeing.hasFreed(part, decisions.Reason, asked, ends)
+			isFreed = isFreed || refuses && asks < asksMax && g.freeing.hasFreed(part, decisions.Reason, asked, ends, g.client.Flush)
 		}
 		if !isFreed {
 			return decisions, err

@@ -143,7 +143,8 @@ class Courier {
     }));
     if (!borrows) connection.close();
     this.#connections.delete(connection);
-    return pong.closed && !pong.sent ? REFUSED : done.filter(Boolean).length;
+    const skipped = pong === 'PONG' ? jobs.length - taken.length : 0; // another delivery has taken them, which is no fault of the node
+    return pong.closed && !pong.sent ? REFUSED : skipped + done.filter(Boolean).length;
   }
 }
 

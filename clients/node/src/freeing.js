@@ -8,17 +8,31 @@ const KEPT_LENGTH = 128; // of a key
 /** @typedef {{limit: string, key?: string | Buffer}} Wanted */
 
 class Freeing {
-  /** @type {Map<string, {underWay: number, freedAt: number}>} */
+  /** @type {Map<string, {underWay: number, freedAt: number, flush?: () => Promise<unknown>}>} */
   #buckets = new Map();
+
+  /** @param {Wanted} wanted */
+  #of(wanted) {
+    const name = nameOf(wanted);
+    if (!this.#buckets.has(name) && this.#buckets.size >= BUCKETS_MAX) this.#buckets.clear();
+    return this.#buckets.getOrInsert(name, {underWay: 0, freedAt: -Infinity});
+  }
+
+  /**
+   * A strict quota's refund is in the backlog, whose courier may pause for longer than a request can wait. The key's next refusal flushes it.
+   * @param {Wanted} wanted
+   * @param {() => Promise<unknown>} flush
+   */
+  noteQueued(wanted, flush) {
+    this.#of(wanted).flush = flush;
+  }
 
   /**
    * @param {Wanted} wanted
    * @param {Promise<unknown>} settlement
    */
   async note(wanted, settlement) {
-    const name = nameOf(wanted);
-    if (!this.#buckets.has(name) && this.#buckets.size >= BUCKETS_MAX) this.#buckets.clear();
-    const bucket = this.#buckets.getOrInsert(name, {underWay: 0, freedAt: -Infinity});
+    const bucket = this.#of(wanted);
     bucket.underWay++;
     await settlement;
     bucket.underWay--;
@@ -34,6 +48,8 @@ class Freeing {
   async hasFreed(wanted, asked, ends) {
     const bucket = this.#buckets.get(nameOf(wanted));
     if (!bucket) return false;
+    if (bucket.flush) this.note(wanted, bucket.flush());
+    bucket.flush = undefined;
     while (bucket.freedAt < asked && bucket.underWay > 0 && performance.now() < ends) await sleep(1);
     return bucket.freedAt >= asked && performance.now() < ends;
   }

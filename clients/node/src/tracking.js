@@ -47,6 +47,7 @@ class Tracker {
   #client;
   #settings;
   #complain;
+  #flush = async () => this.#client.flush?.();
 
   /**
    * @param {import('./client').Client<any>} client
@@ -91,6 +92,7 @@ class Tracker {
           const settlement = this.#costOf(one, exchange).then((cost) => end(outcome, cost));
           if (wanted.key && decision.reservation) freeing.note(wanted, settlement);
           await settlement;
+          if (wanted.key && onlyRefunds) freeing.noteQueued(wanted, this.#flush);
         },
       };
     });

@@ -86,6 +86,8 @@ class Call:
                 self._telling.add_done_callback(lambda _: bucket.note_freed(self))
             elif bucket:
                 bucket.note_freed(self)
+            elif self._find_bucket and (cost is FAILED or cost == 0):
+                self._find_bucket().has_queued_refund = True
             if self._renewal and self._renewal.has_replacement():
                 self._finishing = self._client._start(self._renewal.finish())
 
@@ -119,7 +121,7 @@ class Call:
         self._is_called_off, self.outcome = True, "ignore"
 
     def _announce_end(self) -> None:
-        if self._find_bucket and not self._bucket:
+        if self._find_bucket and not self._bucket and self.decision.reservation:
             self._bucket = self._find_bucket()
             self._bucket.under_way.add(self)
 

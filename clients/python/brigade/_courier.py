@@ -111,6 +111,7 @@ class Courier:
         """Returns how many are done, or REFUSED. A PING comes first, because only a report's first copy can say UNCHARGED."""
         taken: list[tuple[Job, list[object]]] = []
         answers: list[object] = []
+        skipped = 0  # another delivery has taken them meanwhile, which is no fault of the node
         clock, left = Clock(), ends - time.monotonic()
         greeted, answered = min(left, greeted), min(left, ANSWERING)
         with contextlib.suppress(OSError), contextlib.ExitStack() as stack:
@@ -125,13 +126,15 @@ class Courier:
                 return 0
             with self.backlog() as backlog:
                 taken = backlog.take(jobs, time.monotonic())
+            skipped = len(jobs) - len(taken)
             connection.send(b"".join(encode(words) for _, words in taken), len(taken), clock, answered)
             while connection.unanswered:
                 answers.append(connection.receive(clock, answered))
         answers += [Silence(sent=True, closed=True)] * (len(taken) - len(answers))
         one_of_several = node if len(self._nodes) > 1 else None
         with self.backlog() as backlog:
-            return sum(backlog.answered(job, answer, time.monotonic(), one_of_several) for (job, _), answer in zip(taken, answers, strict=True))
+            return skipped + sum(backlog.answered(job, answer, time.monotonic(), one_of_several)
+                                 for (job, _), answer in zip(taken, answers, strict=True))
 
 
 @atexit.register

@@ -12,6 +12,7 @@ class Bucket:
     def __init__(self) -> None:
         self.under_way: set[object] = set()
         self.freed_at = -math.inf
+        self.has_queued_refund = False  # a strict quota's, which may still be in the backlog
 
     def note_freed(self, call: object) -> None:
         self.freed_at = time.monotonic()

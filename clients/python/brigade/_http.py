@@ -332,6 +332,13 @@ class HttpLimit(RefusalPages):
             if refused is None or (decisions.reason == "empty" and not refused["reserve"]):
                 break
             bucket, ends = self._freeing.of(decisions.refused_by, refused["key"] or b""), begun + self.client._timeout
+            if bucket.has_queued_refund:  # the courier may pause for longer than a request can wait
+                bucket.has_queued_refund = False
+                bucket.under_way.add(flush := object())
+                try:
+                    yield _Flush
+                finally:
+                    bucket.note_freed(flush)
             while bucket.under_way and bucket.freed_at < asked and time.monotonic() < ends:
                 yield _Pause
             if bucket.freed_at < asked or time.monotonic() >= ends:
@@ -352,7 +359,7 @@ class HttpLimit(RefusalPages):
 
     def _call_of(self, limit, asked, decision, request, arrival):
         key = asked["key"]
-        bucket = functools.partial(self._freeing.of, limit.name, key) if key and decision.reservation else None
+        bucket = functools.partial(self._freeing.of, limit.name, key) if key and (decision.reservation or getattr(decision, "refundable", None)) else None
         call = Call(self.client, limit.name, decision, outgoing=False, bucket=bucket)
         call._used = limit.used and functools.partial(self._used, limit, request)  # Call() would inspect it for each request
         call._is_serverless = self._serverless

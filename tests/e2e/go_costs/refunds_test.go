@@ -133,6 +133,18 @@ func TestARequestDoesNotOvertakeItsKeysRefund(t *testing.T) {
 	}
 }
 
+func TestARetryDoesNotOvertakeAStrictQuotasRefund(t *testing.T) {
+	s, limit := newSite(), metered("strict", "retry", 1000)
+	limit.Reserve = false
+	s.meet(func(command string, forward func() string) string {
+		if strings.HasPrefix(command, "BRIGADE.USED") {
+			time.Sleep(50 * time.Millisecond)
+		}
+		return forward()
+	})
+	expect(t, "served", served(s.limited(answering(500), limit), 10), 10)
+}
+
 func TestACostAboveTheEstimateCounts(t *testing.T) {
 	for _, limit := range []string{"strict", "shared", "rate", "window"} {
 		s := newSite()

@@ -47,3 +47,19 @@ for (const framework of FRAMEWORKS) {
     await until(t, async () => await left(t, 'bill') === 96);
   });
 }
+
+test("a retry that overtakes a strict quota's refund is not refused", PATIENT, async (t) => {
+  const {client, relay} = await relayed(t);
+  const limits = [{name: 'bill', key: () => t.name, cost: 100}];
+  const visit = await site(t, 'express', {client, limits}, ({query}, response) => response.sendStatus(Number(query.status)));
+  const [refusal, acquireAll] = [Promise.withResolvers(), client.acquireAll.bind(client)];
+  t.mock.method(client, 'acquireAll', async (requests) => {
+    const decisions = await acquireAll(requests);
+    if (decisions.reason === 'empty') refusal.resolve();
+    return decisions;
+  });
+  relay.meddle = ([name]) => name === 'BRIGADE.USED' && refusal.promise;
+  assert.deepEqual(await statuses(visit, 1, 'status=500'), [500]); // only the first request is reserved
+  await until(t, async () => await left(t, 'bill') === 100);
+  assert.deepEqual([...await statuses(visit, 1, 'status=500'), ...await statuses(visit, 2, 'status=200')], [500, 200, 429]);
+});

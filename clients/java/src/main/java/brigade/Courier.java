@@ -162,15 +162,17 @@ final class Courier {
         boolean borrows = node.isShort();
         Connection connection = borrows ? node.connection(greeting) : Connection.open(node, greeting);
         Map<Job, CompletableFuture<Object>> answers = new LinkedHashMap<>();
+        int done = 0;
         if ("PONG".equals(connection.send(List.of("PING"), null).within(greeting).join())) {
             for (Job job : jobs) {
                 List<String> words = with(false, lent -> lent.take(job, now()));
-                if (!words.isEmpty()) {
+                if (words.isEmpty()) { // another delivery has taken it, which is no fault of the node
+                    done++;
+                } else {
                     answers.put(job, connection.send(words, null).within(Math.min(ANSWERING, ends - now())));
                 }
             }
         }
-        int done = 0;
         for (Map.Entry<Job, CompletableFuture<Object>> sent : answers.entrySet()) {
             Object answer = sent.getValue().join();
             done += with(false, lent -> lent.answered(sent.getKey(), answer, now(), node, nodes.size() > 1)) ? 1 : 0;

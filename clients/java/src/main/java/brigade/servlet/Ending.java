@@ -201,13 +201,15 @@ final class Ending implements AsyncListener {
         }
     }
 
-    private static CompletableFuture<?> settle(Request request, Running running, Outcome outcome, boolean mayBeRefunded) {
+    private CompletableFuture<?> settle(Request request, Running running, Outcome outcome, boolean mayBeRefunded) {
         CompletableFuture<?> settlement = running.end(outcome);
         if (!request.key().isEmpty() && running.mayHoldSlot()) {
             Freeing.note(request, Freeing.SLOT, settlement);
         }
         if (!request.key().isEmpty() && running.decision().reservation() != null && (request.reserve() || mayBeRefunded)) {
             Freeing.note(request, Freeing.TOKENS, settlement);
+        } else if (!request.key().isEmpty() && mayBeRefunded && running.decision().decided() && running.decision().call() != null) {
+            Freeing.noteQueued(request, client::flush);
         }
         return settlement;
     }

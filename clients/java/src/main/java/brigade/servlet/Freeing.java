@@ -17,7 +17,7 @@ final class Freeing {
     private static final int KEPT_LENGTH = 128; // of a key
     private static final long MILLISECOND = 1_000_000;
 
-    private record Bucket(AtomicInteger underWay, AtomicReference<Long> freedAt) {
+    private record Bucket(AtomicInteger underWay, AtomicReference<Long> freedAt, AtomicReference<Runnable> flush) {
     }
 
     private static final Map<String, Bucket> BUCKETS = new ConcurrentHashMap<>();
@@ -25,13 +25,22 @@ final class Freeing {
     private Freeing() {
     }
 
-    /** {@code reason} is that of the refusals which the settlement may end. */
-    static void note(Request request, String reason, CompletableFuture<?> settlement) {
+    private static Bucket bucketOf(Request request, String reason) {
         String name = nameOf(request, reason);
         if (!BUCKETS.containsKey(name) && BUCKETS.size() >= BUCKETS_MAX) {
             BUCKETS.clear();
         }
-        Bucket bucket = BUCKETS.computeIfAbsent(name, absent -> new Bucket(new AtomicInteger(), new AtomicReference<>()));
+        return BUCKETS.computeIfAbsent(name, absent -> new Bucket(new AtomicInteger(), new AtomicReference<>(), new AtomicReference<>()));
+    }
+
+    /** A strict quota's refund is in the backlog, whose courier may pause for longer than a request can wait. The key's next refusal flushes it. */
+    static void noteQueued(Request request, Runnable flush) {
+        bucketOf(request, TOKENS).flush().set(flush);
+    }
+
+    /** {@code reason} is that of the refusals which the settlement may end. */
+    static void note(Request request, String reason, CompletableFuture<?> settlement) {
+        Bucket bucket = bucketOf(request, reason);
         bucket.underWay().incrementAndGet();
         settlement.thenRun(() -> {
             bucket.freedAt().set(System.nanoTime());
@@ -42,6 +51,9 @@ final class Freeing {
     /** Whether a settlement has ended since {@code asked}. Waits until {@code ends} for one that is under way. */
     static boolean hasFreed(Request request, String reason, long asked, long ends) {
         Bucket bucket = BUCKETS.get(nameOf(request, reason));
+        if (bucket != null && bucket.flush().getAndSet(null) instanceof Runnable flush) {
+            note(request, reason, CompletableFuture.runAsync(flush, Thread::startVirtualThread));
+        }
         for (; bucket != null && System.nanoTime() - ends < 0; LockSupport.parkNanos(MILLISECOND)) {
             int underWay = bucket.underWay().get();
             Long freedAt = bucket.freedAt().get();
