@@ -423,7 +423,8 @@ void StrictLimits::charge(const StrictTake& take, const bucket::LimitSpec& spec,
                                .length = length,
                                .cost = cost});
   }
-  answer.remaining = level - cost;
+  // A cost of 0 is admitted in debt too, and the record of an admission tells of none.
+  answer.remaining = answer.admitted ? std::max(Tokens{}, level - cost) : level - cost;
   if (!answer.admitted) {
     answer.overdraft = take.cost - cost;
     answer.retry_after =

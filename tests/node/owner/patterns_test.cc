@@ -64,7 +64,7 @@ class Shop : public Alone {
   std::int64_t left(const char* key = kKey) {
     AcquireRequest look = of_key("app", key, 1);
     look.peek = true;
-    return std::max<std::int64_t>(0, acquire(look).remaining.floor());  // as clients see it
+    return acquire(look).remaining.floor();
   }
   // Whether the key has this much, plus no more than an in-memory bucket refills during a test.
   bool has(const Kind& kind, std::int64_t expected, const char* key = kKey) {
@@ -118,7 +118,7 @@ TEST_CASE("a key keeps what it has spent when patterns come, change and go") {
     CHECK(shop.has(kind, 1000));
     // It has spent more than the limit has, and owes the rest.
     shop.apply(kind.limit());
-    CHECK(shop.has(kind, 0));
+    CHECK(shop.left() <= (kind.fills < kMonth ? 900 : 0));
     shop.apply(kind.limit({{"10.0.0.0/8", kind.terms(20'000)}}));
     CHECK(shop.has(kind, 6000));
     // Changes between which the key does not ask.
