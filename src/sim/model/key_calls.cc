@@ -39,7 +39,9 @@ void Key::Reservation::follow_window(double wall, Era era) {
 // `hidden`: what may keep the bucket from having room for a refund, including this reservation.
 void Key::Reservation::follow_terms(const Balance& balance, double hidden) {
   const Terms& terms = balance.terms();
-  due = due && !moves && terms.has_bucket() && !terms.sliding && balance.era() == first;
+  // A renewal announces the settlement long before it comes, and refill goes on meanwhile.
+  due = due && !moves && !(renewed && actual) && terms.has_bucket() && !terms.sliding &&
+        balance.era() == first;
   billed = bills_alike(billed, balance.settings().limit) ? billed : nullptr;
   const double lack = due ? terms.burst - balance.left().most : 0;
   room = actual ? room : std::min(room, lack - (hidden + untold - cost));
@@ -286,9 +288,8 @@ std::string Key::settled(RequestId id, const Settlement& reply) {
   // The reply leaves out what an ended window has got back of its quota.
   const bool has_ended = one.last.window < branches_.latest_era().window && branches_.is_certain();
   const double refunded = one.is_kept() && !one.free && has_ended ? one.unused() : reply.refunded;
-  branches_.each([&](Balance& balance) {
-    balance.refunded({refunded, one.first, one.last}, one.unused(), one.billed != nullptr);
-  });
+  const Refund sure{sliding_.of_bucket(refunded, one.kept), one.first, one.last};
+  branches_.each([&](Balance& any) { any.refunded(sure, one.unused(), one.billed != nullptr); });
   moved_.push_back(
       {.at = conditions_->now, .refunded = is_done && !one.kept ? refunded : one.unused()});
   const bool is_steady = one.is_kept() && !one.free && changed_at_ + change_spreads_ < one.asked &&

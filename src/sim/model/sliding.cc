@@ -114,7 +114,8 @@ std::string Sliding::judge(const Ask& ask, const Outlook& outlook, const Told& t
   };
   std::string wrong = judge_wait("its window is empty", told.empty_in, 0);
   if (wrong.empty() && *told.remaining + 1 <= number_ && std::fmod(*told.remaining, 1) == 0) {
-    wrong = judge_wait("more remain", told.window_left, number_ - std::round(*told.remaining) - 1);
+    wrong =
+        judge_wait("more remain", told.window_left, number_ - std::max(0.0, *told.remaining) - 1);
   }
   return wrong.empty() && told.outcome == "empty" && !told.shadow
              ? judge_wait("it fits", *told.retry_after, number_ - outlook.kept.most - ask.cost)

@@ -22,6 +22,11 @@ class Sliding {
   // Whether the key has had the same sliding window since then, without a reset.
   [[nodiscard]] bool has_held_since(double time) const { return length_ > 0 && doubted_at_ < time; }
 
+  // What surely goes back into the bucket, which may get less of a refund than the window.
+  [[nodiscard]] double of_bucket(double refunded, bool is_quota) const {
+    return longest_ > 0 && !is_quota ? 0 : refunded;
+  }
+
   // ---- clients ----
   // A request from `asked` was admitted by now, or may have been.
   void add(double cost, double asked, bool is_sure, RequestId id = 0);
