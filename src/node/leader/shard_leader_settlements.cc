@@ -98,7 +98,10 @@ std::optional<Settled> ShardLeader::address(SettlementRequest& request, Instant 
     estimate = estimate ? std::optional(std::max(*estimate, open->held())) : std::nullopt;
   }
   if (!store.has_counters(request.ledger.limit)) {
-    request.ledger = store.bucket_of(request.ledger, request.key_text);
+    // The log still settles what it has reserved for a key that has since become exempt.
+    LedgerId bucket = store.bucket_of(request.ledger, request.key_text);
+    const bool is_logged = open != nullptr && is_strict(request.ledger.limit);
+    request.ledger = is_logged && !is_strict(bucket.limit) ? request.ledger : std::move(bucket);
   }
   return std::nullopt;
 }

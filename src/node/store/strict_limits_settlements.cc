@@ -162,7 +162,7 @@ Settled StrictLimits::refund(const Reservation& one, const StrictSettle& settle,
 }
 
 Tokens StrictLimits::take_excess(const LedgerId& bucket, Tokens excess, const Context& shard) {
-  const ConfigRecord* const policy = shard.catalog.limit(bucket.limit);
+  const ConfigRecord* const policy = shard.catalog.limit(shard.catalog.bucket_of(bucket).limit);
   if (excess == Tokens{} || policy == nullptr || !policy->spec.takes_excess() ||
       policy->spec.exempt || bug_ == Bug::kExcessUncharged) {
     return excess;
