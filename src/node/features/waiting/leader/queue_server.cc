@@ -353,6 +353,7 @@ void QueueServer::review_closely(const OwnerRequest& request, DecisionReply& rep
   } else if (request.screening.held_back && (admitted || reply.verdict == Verdict::kRefused)) {
     reply.verdict = Verdict::kRefused;
     reply.reason = lack.reason;
+    reply.is_held_up = false;  // refunds go to those who wait
     reply.exempt = false;
     reply.retry_after = std::max(lack.wait, admitted ? Duration::zero() : reply.retry_after);
     reply.remaining = std::min(reply.remaining, std::max(Tokens{}, reply.remaining - lack.ahead));
