@@ -71,8 +71,7 @@ Table limits_table(const std::vector<json>& limits) {
     const RateUnit unit = limit_unit(limit);
     table.row({text_at(limit, "name"),
                text_at(limit, "mode") + (flag_at(limit, "sliding") ? ", sliding" : "") +
-                   (flag_at(limit, "shadow") ? ", shadow" : "") +
-                   (text_at(limit, "overdraft") == "charge" ? ", charge" : ""),
+                   (flag_at(limit, "shadow") ? ", shadow" : ""),
                or_dash(text_at(limit, "per")),
                // As it was declared.
                at(limit, "rate").is_string() && !lacks_rate ? text_at(limit, "rate")

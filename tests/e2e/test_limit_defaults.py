@@ -127,7 +127,8 @@ def test_a_stored_limit_keeps_its_kind_until_it_is_applied_again(tmp_path: Path,
         until(lambda: changed(OLD_LIMITS), "the cluster's version rises")
         back_up_and_restore()
         assert kinds() == {"in-memory"}
-        assert changed(OLD_LIMITS) == {name: {"keep_in_memory": {"from": "true", "to": None}} for name in affected}
+        charged = {"overdraft": {"from": "free", "to": None}}
+        assert changed(OLD_LIMITS) == {"unaffected": charged} | {name: {"keep_in_memory": {"from": "true", "to": None}, **charged} for name in affected}
         assert changed(node.cli("limit", "get")) == {}
 
         node.cli("limit", "apply", "-", stdin=OLD_LIMITS)
