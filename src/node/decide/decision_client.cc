@@ -597,6 +597,7 @@ void DecisionClient::finish(PendingDecision& pending, Decision decision, bool ou
     return finish_settlement(pending, decision, now);
   }
   if (pending.request.reserve && decision.admitted() && !pending.slot.is_slot()) {
+    pending.request.former_id = decision.repeated ? pending.request.former_id : KeyHash{};
     decision.reservation = reservations_.give_out(pending.reservation_for(decision),
                                                   pending.kept_as, pending.user, now);
   }

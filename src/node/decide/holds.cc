@@ -41,6 +41,7 @@ void Holds::spend(const OpenRequest& open, RequestPart& part, Instant now) {
   };
   if (part.request.reserve) {
     owned->settle.holder = 0;
+    owned->settle.former_id = owned->ours ? KeyHash{} : owned->settle.former_id;
     reservation = reservations_.give_out(
         {.bucket = {}, .request = std::move(owned->settle), .reserved = cost}, owned->call,
         part.request.user, now);

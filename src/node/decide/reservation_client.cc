@@ -68,8 +68,9 @@ ReservationId ReservationClient::give_out(IssuedReservation given, std::uint64_t
   const ServedLimit* const served =
       given.request ? limits_.find(given.request->ledger.limit) : nullptr;
   const bucket::LimitSpec* const spec = served != nullptr ? &served->config.spec : nullptr;
-  // Only this node knows the price and the start of a request that it must report.
-  const bool carries = spec != nullptr && is_current() &&
+  // Only this node knows the price and the start of a request that it must report, and the former
+  // id under which the log may have the request that this one repeats.
+  const bool carries = spec != nullptr && is_current() && given.request->former_id == KeyHash{} &&
                        (call != 0 ? bucket::kind_of(*spec) != bucket::LimitKind::kStrict
                                   : !spec->takes_reports() && !spec->has_windows());
   if (!given.request || (call == 0 && !carries)) {
