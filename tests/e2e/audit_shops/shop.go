@@ -38,7 +38,8 @@ func serve(w http.ResponseWriter, r *http.Request) {
 	if number(r, "words") == 0 {
 		work(r, 1)
 	}
-	for step := 1; step <= number(r, "words") && r.Context().Err() == nil; step++ {
+	// The first word is always written, because the books expect a stream to fail only after its 200.
+	for step := 1; step <= number(r, "words") && (step == 1 || r.Context().Err() == nil); step++ {
 		work(r, step)
 		fmt.Fprintln(w, "word")
 		w.(http.Flusher).Flush()
