@@ -11,8 +11,6 @@
 namespace brigade::node {
 namespace {
 
-using Act = CallStep::Act;
-
 constexpr std::size_t kUnpaidMax = 8192;  // their nodes repeat the others
 constexpr std::size_t kLapsedAtOnce = 1024;
 constexpr Duration kLapsesEvery = base::milliseconds(250);
@@ -41,7 +39,8 @@ void ShardLeader::on(NodeId from, const SlotSettleRequest& request, Instant now)
 void ShardLeader::on(NodeId from, const SlotRenewRequest& request, Instant now) {
   owned_.want(now);
   if (const Reservation* const tokens = owned_.reservations().find(request.id)) {
-    const CallStep renewal{.act = request.cost ? Act::kRenewWithCost : Act::kRenew};
+    const CallStep renewal{.act = request.cost ? CallStep::Act::kRenewWithCost
+                                               : CallStep::Act::kRenew};
     step_unasked(*tokens, renewal, request.cost.value_or(Tokens{}), now);
   }
   if (rotating() || !owned_.in_authority(now) || !slots_.renew(from, request, now)) {
@@ -147,7 +146,7 @@ void ShardLeader::settle_as_owner(NodeId from, const SettlementRequest& request,
   // Whoever takes the reservation up again from its id must know what was taken beyond the
   // estimate.
   const Reservation* const one = owned_.reservations().find(request.id);
-  const bool has_id = request.step.estimate || request.step.act == Act::kLapse;
+  const bool has_id = request.step.estimate || request.step.act == CallStep::Act::kLapse;
   if (one != nullptr && has_id && !told->conflict && !told->unknown && !strict_.full() &&
       (one->renewed != Reservation::Renewed() || one->actual > one->reserved)) {
     strict_.settle(node_of(context_.core.self()),
@@ -155,7 +154,7 @@ void ShardLeader::settle_as_owner(NodeId from, const SettlementRequest& request,
                     .id = one->id,
                     .actual = one->settled ? one->actual : one->held(),
                     .settler = one->settler,
-                    .step = {.act = Act::kNote}},
+                    .step = {.act = CallStep::Act::kNote}},
                    context_.store);
   }
 }
@@ -190,7 +189,8 @@ void ShardLeader::settle_lapsed(Instant now) {
                              owned_.reservations().lapsed(clock_of(now), kLapsedAtOnce)}) {
     for (const Reservation& one : lapsed) {
       COVERED("an abandoned call is settled at its last report");
-      step_unasked(one, {.act = Act::kLapse}, one.renewed.final_cost.value_or(one.held()), now);
+      step_unasked(one, {.act = CallStep::Act::kLapse}, one.renewed.final_cost.value_or(one.held()),
+                   now);
     }
   }
 }

@@ -14,7 +14,7 @@ constexpr std::size_t kEntriesSwept = 2048;
 // The heap of ends is made anew when it has twice as many as there are keys, and so many more.
 constexpr std::size_t kOutdatedEnds = 1024;
 // A new key of a full limit looks for room among so many of its keys, and so many of all limits.
-constexpr std::size_t kKeysJudged = 8;
+constexpr std::size_t kKeysJudgedForRoom = 8;
 constexpr std::size_t kKeysLookedAt = 1024;
 // A backup has so many entries of a key at most, so that a key fits into one page.
 constexpr std::int64_t kSavedEntries = 128;
@@ -120,7 +120,9 @@ std::optional<SlidingWindows::Leaving> SlidingWindows::first_to_leave(
   std::optional<Leaving> first;
   std::size_t looked_at = 0;
   std::size_t judged = 0;
-  const auto has_enough = [&] { return judged >= kKeysJudged || looked_at >= kKeysLookedAt; };
+  const auto has_enough = [&] {
+    return judged >= kKeysJudgedForRoom || looked_at >= kKeysLookedAt;
+  };
   const auto judge = [&](const KeyHash& hash, const Key& key) {
     ++looked_at;
     if (*key.limit == from.limit) {
