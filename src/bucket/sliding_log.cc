@@ -128,8 +128,9 @@ void SlidingLog::lower(std::size_t position, base::Tokens cost) {
 }
 
 void SlidingLog::pop_oldest() {
+  ++first_;
   // The sums include the entries that are gone, and must not overflow.
-  if (++first_ <= size() / 2 && before(first_) < base::Tokens::kMaxMicro) {
+  if (first_ <= size() / 2 && before(first_) < base::Tokens::kMaxMicro) {
     return;
   }
   std::vector<Sum> open(sums_.begin() + static_cast<std::ptrdiff_t>(first_), sums_.end());

@@ -17,8 +17,8 @@ bool asks(const std::string& text) {
 
 TEST_CASE("the usual names of tokens give the cost") {
   for (const std::string fields : {
-           R"("usage":{"prompt_tokens":30,"completion_tokens":12,"total_tokens":42,)"
-           R"("prompt_tokens_details":{"cached_tokens":8}},"model":"m","max_tokens":99)",
+           (R"("usage":{"prompt_tokens":30,"completion_tokens":12,"total_tokens":42,)"
+            R"("prompt_tokens_details":{"cached_tokens":8}},"model":"m","max_tokens":99)"),
            R"("usage":{"input_tokens":30,"output_tokens":12},"time_to_first_token":0.2)",
            R"("input":{"inputTokenCount":30},"output":{"outputTokenCount":12},"modelId":"m")",
            R"("usageMetadata":{"promptTokenCount":30,"totalTokenCount":42})",

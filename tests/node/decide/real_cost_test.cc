@@ -34,7 +34,7 @@ LimitSpec quota(const char* name, bucket::Mode mode) {
 
 // Each has 10,000 tokens, may be in debt, and refills less than 10 in a test.
 std::vector<LimitSpec> logged_limits() {
-  const Duration month = base::seconds(31 * 86'400);
+  const Duration month = base::seconds(31L * 86'400);
   std::vector all{rate("slow", month),
                   rate("strict", month, bucket::Mode::kStrict),
                   rate("sliding", month, bucket::Mode::kStrict),
