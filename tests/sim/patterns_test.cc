@@ -41,6 +41,7 @@ bool is_blocked_at_a_node_that_lags(bucket::Mode mode, node::Bug bug) {
   limit.per_key = true;
   limit.mode = mode;
   limit.queue = {};
+  limit.frees = true;  // as the world declares it, so that only the pattern changes
   slot_tests::SlotCluster cluster({limit}, {.bug = bug});
   limit = node::matching(limit, {{"trial-", node::filling(0, base::seconds(1))}});
   cluster.world.delay(slot_tests::kOutsider, base::seconds(1));

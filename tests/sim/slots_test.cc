@@ -91,6 +91,7 @@ TEST_CASE("a slot that its owner has forgotten still has its overdraft") {
     CAPTURE(charges);
     bucket::LimitSpec limit = with_rate(slots("llm", 2), 1, 100);
     limit.charges = charges;
+    limit.frees = !charges;
     SlotCluster cluster({limit});
     const Ticket slot = cluster.ask(Part{.limit = "llm"});
     for (const node::AdminRequest& change : std::vector<node::AdminRequest>{

@@ -606,6 +606,7 @@ void World::declare_all() {
     }
     std::vector<bucket::LimitSpec> limits(declared.begin(), declared.end());
     std::erase_if(limits, [&](const auto& spec) { return throttles_.contains(spec.name); });
+    std::ranges::for_each(limits, declare_overdraft);
     machine.node->admin(node::PutLimits{.limits = std::move(limits), .erase = true},
                         (node::Ticket{1} << 40U) + next_ticket_++, clock(machine));
     settle(machine);

@@ -301,6 +301,9 @@ class World {
   void every(Duration mean, const std::function<void()>& act);
   Duration some(Duration most);
   void declare_all();
+  // The checkers allow debt only with `overdraft: charge`, so every other limit is declared with
+  // `overdraft: free`. The mixed world judges the default.
+  static void declare_overdraft(bucket::LimitSpec& spec);
   void arrive(Demand& demand);  // one of demands_
   std::optional<node::Decision> acquire(Machine& machine, const node::AcquireRequest& request,
                                         node::Ticket ticket);

@@ -19,9 +19,15 @@ constexpr int kKeyTries = 3;
 
 }  // namespace
 
+void World::declare_overdraft(bucket::LimitSpec& spec) {
+  spec.frees = !spec.charges && spec.has_tokens();
+}
+
 void World::change(const bucket::LimitSpec& spec) {
   checkers_->limits().change(spec);
-  insist_on(node::PutLimits{.limits = {spec}, .erase = true}, kChangeTries);
+  node::PutLimits put{.limits = {spec}, .erase = true};
+  declare_overdraft(put.limits.front());
+  insist_on(put, kChangeTries);
 }
 
 void World::forget(const std::string& limit) {
