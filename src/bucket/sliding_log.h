@@ -12,8 +12,8 @@
 #include "bucket/limit_spec.h"
 
 namespace brigade::bucket {
-// NOLINTNEXTLINE(bugprone-implicit-widening-of-multiplication-result): the product fits an int
-constexpr base::Duration kSlidingLengthMax = base::seconds(31 * 86'400);
+
+constexpr base::Duration kSlidingLengthMax = base::seconds(31L * 86'400);
 // A window with more tokens rounds the times of its entries up, to so many steps of its length.
 constexpr std::int64_t kSlidingSteps = 512;
 [[nodiscard]] base::Duration sliding_step(base::Duration at, base::Duration length);
