@@ -61,9 +61,9 @@ class Server:
 
 
 def arrivals(relays: Relays) -> list[dict[str, str]]:
-    """The options of each acquire, from ROUTE on, without the process and the visitor."""
+    """The options of each acquire, from ROUTE on, without TERMS, the process and the visitor."""
     commands = [command.decode().split("\r\n")[2::2] for command in relays.commands.copy() if b"ACQUIRE" in command]
-    tails = [words[words.index("ROUTE"):] if "ROUTE" in words else [] for words in commands]
+    tails = [[word for word in words[words.index("ROUTE"):] if word != "TERMS"] if "ROUTE" in words else [] for words in commands]
     return [{name: re.split("[#@]", value)[0] for name, value in zip(words[::2], words[1::2], strict=True)} for words in tails]
 
 
