@@ -293,8 +293,9 @@ void ShardLeader::answer(const Proposal& proposal, const Outcome& outcome, Insta
   }
   path_.decided_strictly(proposal.takes, outcome.answers, true, now);
   for (std::size_t i = 0; i < proposal.settles.size() && i < outcome.settled.size(); ++i) {
-    send(proposal.settles[i].node,
-         SettlementReply{.ticket = proposal.settles[i].ticket, .settled = outcome.settled[i]});
+    const Requester& one = proposal.settles[i];
+    send(one.node, SettlementReply{.ticket = one.ticket,
+                                   .settled = one.told ? *one.told : outcome.settled[i]});
   }
   end(proposal);
 }

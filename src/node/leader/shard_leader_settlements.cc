@@ -1,6 +1,7 @@
 // How a shard's leader settles and renews reservations and slots (protocol 6.11). The log does that
 // for a strict limit, and the leader's own buckets for any other.
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "base/coverage.h"
@@ -142,20 +143,21 @@ void ShardLeader::settle_as_owner(NodeId from, const SettlementRequest& request,
     }
     return;
   }
-  send(from, SettlementReply{.ticket = request.ticket, .settled = *told});
-  // Whoever takes the reservation up again from its id must know what was taken beyond the
-  // estimate.
+  // Whoever regains the reservation from its id must know what was taken beyond the estimate. So
+  // the reply waits for a note of that. If the log has no room for one, the request is repeated.
   const Reservation* const one = owned_.reservations().find(request.id);
   const bool has_id = request.step.estimate || request.step.act == CallStep::Act::kLapse;
-  if (one != nullptr && has_id && !told->conflict && !told->unknown && !strict_.full() &&
-      (one->renewed != Reservation::Renewed() || one->actual > one->reserved)) {
-    strict_.settle(node_of(context_.core.self()),
-                   {.ticket = SettlementRequest::kClose,
+  if (one == nullptr || !has_id || told->conflict || told->unknown ||
+      (one->renewed == Reservation::Renewed() && one->actual <= one->reserved)) {
+    send(from, SettlementReply{.ticket = request.ticket, .settled = *told});
+  } else if (!strict_.full()) {
+    strict_.settle(from,
+                   {.ticket = request.ticket,
                     .id = one->id,
                     .actual = one->settled ? one->actual : one->held(),
                     .settler = one->settler,
                     .step = {.act = CallStep::Act::kNote}},
-                   context_.store);
+                   context_.store, std::make_shared<const Settled>(*told));
   }
 }
 

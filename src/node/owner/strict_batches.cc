@@ -132,11 +132,12 @@ bool StrictBatches::surely_fits(const OwnerRequest& request, Tokens floor, const
   return answer && answer->admitted;
 }
 
-void StrictBatches::settle(NodeId from, const SettlementRequest& request, const TokenStore& store) {
+void StrictBatches::settle(NodeId from, const SettlementRequest& request, const TokenStore& store,
+                           std::shared_ptr<const Settled> told) {
   if (request.ticket != SettlementRequest::kClose && !settling_.insert(request.ticket).second) {
     return;
   }
-  settles_.push_back({Requester{.node = from, .ticket = request.ticket},
+  settles_.push_back({Requester{.node = from, .ticket = request.ticket, .told = std::move(told)},
                       StrictSettle{.ledger = request.ledger,
                                    .id = id_in_store(request, store),
                                    .actual = request.actual,

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <unordered_set>
@@ -40,8 +41,9 @@ class StrictBatches {
   // say no although the log would.
   [[nodiscard]] bool surely_fits(const OwnerRequest& request, Tokens floor, const TokenStore& store,
                                  ShardTime now) const;
-  // Ignores a copy of one that waits.
-  void settle(NodeId from, const SettlementRequest& request, const TokenStore& store);
+  // Ignores a copy of one that waits. `told`: as in Requester.
+  void settle(NodeId from, const SettlementRequest& request, const TokenStore& store,
+              std::shared_ptr<const Settled> told = {});
   // Nobody waits for an entry that is not under way yet.
   [[nodiscard]] bool empty() const { return takes_.empty() && settles_.empty(); }
   [[nodiscard]] bool full() const { return settles_.size() >= kSettlesMax; }

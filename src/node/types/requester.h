@@ -20,6 +20,8 @@ struct Requester {
   // Of a joint request: what its owner has decided about the other parts. Else null.
   std::shared_ptr<const DecisionReply> others = {};
   std::uint32_t logged = 1;  // a bit for each part that the log decides, which has a take
+  // Of a settlement that its owner has made: its reply, which waits for the log's note. Else null.
+  std::shared_ptr<const Settled> told = {};
   friend bool operator==(const Requester&, const Requester&) = default;
 };
 

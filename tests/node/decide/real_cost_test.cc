@@ -141,6 +141,25 @@ TEST_CASE(
   CHECK(api.bill("shared").second == 3700);
 }
 
+// The owner after a crash would take the same cost again from the id. This bucket is in memory, so
+// only the note can make a reply wait.
+TEST_CASE("a cost above the estimate is confirmed only when the log has noted it") {
+  Api api({rate("quick", base::seconds(10))});
+  api.pass(base::seconds(10));
+  const ReservationId growing = api.reserve("quick", 100).reservation;
+  const ReservationId small = api.reserve("quick", 100).reservation;
+  const Duration write = base::milliseconds(50);
+  api.slow_disk(write);
+  const auto waits = [&](const auto& step) {
+    const TimePoint began = api.now().slow;
+    CHECK(step().verdict == SettleVerdict::kSettled);
+    return api.now().slow - began >= write;
+  };
+  CHECK(waits([&] { return api.renew(growing, 2000); }));
+  CHECK(waits([&] { return api.settle(growing, 3000); }));
+  CHECK_FALSE(waits([&] { return api.settle(small, 50); }));
+}
+
 TEST_CASE("an abandoned call costs its last report") {
   Api api(logged_limits());
   std::vector<ReservationId> ids;
