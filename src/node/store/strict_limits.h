@@ -89,8 +89,9 @@ class StrictLimits {
   // Nothing that was taken from this bucket can be given back any more.
   void end_refunds(const LedgerId& id);
   // The key's counter has changed its calendar.
-  void follow_calendar(const CounterTables::Table& table, const KeyHash& key) {
-    reservations_.follow_calendar(table.head, key, table.calendar_of(key));
+  void follow_calendar(const CounterTables::Table& table, const KeyHash& key,
+                       ClusterVersion version) {
+    reservations_.follow_calendar(table.head, key, table.calendar_of(key), version);
   }
   // Forgets the reservations and refunds of these limits. Their tokens stay spent.
   void forget_limits(const std::set<std::string>& limits);

@@ -92,6 +92,11 @@ std::vector<KeyHash> Reservations::keys_of(std::string_view limit) const {
        it != open_.end() && it->first.limit == limit; ++it) {
     keys.push_back(it->first.key);
   }
+  for (const auto& [key, id] : costless_) {
+    if (by_id_.at(id).bucket.limit == limit) {
+      keys.push_back(key);
+    }
+  }
   return keys;
 }
 
@@ -139,6 +144,8 @@ bool Reservations::add(Reservation reservation) {
     Open& open = open_[reservation.bucket];
     open.oldest_first.insert(age);
     open.add(reservation, reservation.refundable);
+  } else if (!reservation.settled && reservation.counted.period != 0) {
+    costless_.emplace(reservation.bucket.key, reservation.id);
   }
   note(reservation);
   by_id_.emplace(reservation.id, std::move(reservation));
@@ -206,6 +213,7 @@ void Reservations::cut(std::string_view limit, const KeyHash& key, Tokens room) 
 // Nothing of it is refundable any more.
 void Reservations::close(Reservation& reservation) {
   if (reservation.refundable == Tokens{}) {
+    costless_.erase({reservation.bucket.key, reservation.id});
     return;
   }
   const auto open = open_.find(reservation.bucket);
@@ -340,18 +348,22 @@ void Reservations::adopt(
 }
 
 void Reservations::follow_calendar(const CounterTableRecord& table, const KeyHash& key,
-                                   std::uint16_t calendar) {
-  const auto open = open_.find(View(table.limit, key));
-  if (open == open_.end()) {
-    return;
-  }
-  open->second.period = 0;
-  for (const Age& age : open->second.oldest_first) {
-    Reservation& one = by_id_.at(age.second);
-    if (bucket::CounterMark& mark = one.counted; mark.period != 0 && mark.calendar != calendar) {
+                                   std::uint16_t calendar, ClusterVersion version) {
+  const auto follow = [&](const KeyHash& id) {
+    Reservation& one = by_id_.at(id);
+    if (bucket::CounterMark& mark = one.counted;
+        mark.period != 0 && mark.calendar != calendar && one.bucket.limit == table.limit) {
       mark = moved(mark, table.logged(mark.calendar), table.logged(calendar), calendar);
       note(one);
     }
+  };
+  if (const auto open = open_.find(View(table.limit, key)); open != open_.end()) {
+    open->second.period = 0;
+    std::ranges::for_each(open->second.oldest_first, follow, &Age::second);
+  }
+  for (auto one = costless_.lower_bound({key, {}});
+       version >= kRealCostVersion && one != costless_.end() && one->first == key; ++one) {
+    follow(one->second);
   }
 }
 

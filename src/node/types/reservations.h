@@ -25,6 +25,7 @@
 #include "node/types/counters.h"
 #include "node/types/rights.h"
 #include "node/types/rules.h"
+#include "node/types/versions.h"
 
 namespace brigade::node {
 
@@ -144,7 +145,7 @@ class Reservations {
   // Whether the key's reservations may give back what a request of this class lacks.
   [[nodiscard]] bool hold_up(const bucket::LimitSpec& policy, const KeyHash& key,
                              std::string_view priority, Tokens lack) const;
-  // The keys of this limit with something refundable.
+  // The keys of this limit with something refundable, or with an open call of cost 0.
   [[nodiscard]] std::vector<KeyHash> keys_of(std::string_view limit) const;
   [[nodiscard]] const std::map<KeyHash, Reservation>& all() const { return by_id_; }
   // At most `most` for a Handover, the newest: open calls of quotas and renewed ones, then the
@@ -187,8 +188,10 @@ class Reservations {
   void end(const KeyHash& id, Tokens actual, const Settled& told, std::uint64_t settler);
   // Moves reservations from buckets to the counters that `counter_of` finds for their limits' keys.
   void adopt(const std::function<std::optional<bucket::Counter>(const LedgerId&)>& counter_of);
-  // The counter of this key is in that calendar of its table now.
-  void follow_calendar(const CounterTableRecord& table, const KeyHash& key, std::uint16_t calendar);
+  // The counter of this key is in that calendar of its table now. Before kRealCostVersion, only
+  // reservations with something refundable follow.
+  void follow_calendar(const CounterTableRecord& table, const KeyHash& key, std::uint16_t calendar,
+                       ClusterVersion version);
   // The bucket has another name.
   void move(const LedgerId& from, const LedgerId& to);
   void forget(const KeyHash& id);
@@ -251,6 +254,8 @@ class Reservations {
   std::set<Age> settled_;  // of those
   std::set<Age> lapsing_;  // of those, the open ones with a `final_cost`
   std::map<LedgerId, Open, ByName> open_;
+  std::set<std::pair<KeyHash, KeyHash>>
+      costless_;  // key and id of counted, open ones outside those
   std::vector<Change> changes_;
   std::uint64_t revision_ = 0;
 };

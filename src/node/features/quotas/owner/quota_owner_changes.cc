@@ -65,7 +65,7 @@ void QuotaOwner::begin_change(Configure& change, Instant now) {
 
 void QuotaOwner::follow_calendar(const Table& table, const KeyHash& key) {
   const std::uint16_t id = table.calendar_of(key);
-  reservations_.follow_calendar(table.head, key, id);
+  reservations_.follow_calendar(table.head, key, id, store_.meta().version);
   UnloggedCounters::Key* const known = log_.of(table.head.limit).find(key);
   if (known != nullptr && known->counter.calendar != id && bug_ != Bug::kCalendarChangeLost) {
     COVERED("a key changes its calendar while its counter is not logged");

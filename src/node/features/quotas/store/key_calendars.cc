@@ -40,7 +40,7 @@ void KeyCalendars::follow(const LedgerId& key) const {
   bucket::Counter next = moved(before, from, table->head.logged(id), id);
   next.spent = counters.bug() == Bug::kCalendarChangeRefills ? Tokens{} : next.spent;
   counters.put(key.limit, key.key, next, record != nullptr ? record->key : std::string());
-  strict_.follow_calendar(*table, key.key);
+  strict_.follow_calendar(*table, key.key, shard_.buckets.version());
 }
 
 void KeyCalendars::follow_all(const std::string& limit) const {
