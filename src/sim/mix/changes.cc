@@ -157,9 +157,13 @@ void Changes::declare_throttle(const Fields& step) {
     declared.set("regional", "");
   }
   const auto limit = std::make_shared<const Fields>(std::move(declared));
-  stage_.each_key(std::string(kThrottle), [&](const Bucket&, model::Key& key) {
+  stage_.each_key(std::string(kThrottle), [&](const Bucket& bucket, model::Key& key) {
     key.begin({.edit = [limit](Settings& settings) { settings.declare(limit); }});
     key.end(Effect::kDone);
+    // The nodes know of no declaration, so an earlier crash may have cost this bucket too.
+    if (stage_.lost_shards.contains(stage_.shard_of(bucket))) {
+      key.lose_owner(false, 0);
+    }
   });
 }
 

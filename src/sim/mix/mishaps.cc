@@ -332,6 +332,9 @@ void Mishaps::watch_leaders() {
     const bool lost = conditions.troubled() && !follows_handover(*leader, last, stage_.codec);
     stage_.tell("n" + std::to_string(leader->leader().value()) + " leads shard " +
                 std::to_string(number) + (lost ? " after a loss" : ""));
+    if (lost) {
+      stage_.lost_shards.insert(shard);
+    }
     for (auto* keys : {&stage_.keys, &stage_.saved_keys}) {
       for (auto& [bucket, key] : *keys) {
         if (stage_.shard_of(bucket) != shard ||

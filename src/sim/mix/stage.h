@@ -116,6 +116,7 @@ class Stage {
   double clock_step_until = -model::kEndless;  // all clocks are wrong: the exception `clock-step`
   bool copying = false;                        // a backup or a restore is under way
   double withheld = 0;                         // the part of each burst that a recovery takes
+  std::set<node::ShardId> lost_shards;         // that have ever lost a leader
   Outcome outcome;
 
  private:

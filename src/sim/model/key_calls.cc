@@ -28,7 +28,7 @@ std::string judge_excess(const Outlook& outlook, double excess, double overdraft
 // Protocol 6.27: a renewal moves the call to the running window, and a bill that users may have
 // exported stays as it is.
 void Key::Reservation::follow_window(double wall, Era era) {
-  constexpr double kExportedAfter = 590;
+  constexpr double kExportedAfter = 590;  // ten minutes, less what clocks and logs may lag
   const bool is_later = wall >= window_ends || era.window != first.window;
   if (is_later && window_ends != kEndless && (renewed || wall >= window_ends + kExportedAfter)) {
     moves = lost = true;
