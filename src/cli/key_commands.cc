@@ -38,6 +38,28 @@ Outcome done(const std::string& text) {
   return {.exit_code = kOk, .out = text + "\n", .err = {}};
 }
 
+struct KeysText {
+  std::string text;
+  secure::KeyRing ring;
+};
+
+base::Result<KeysText> read_keys(const std::string& path) {
+  const auto file = secure::read_secret_file(path, path);
+  const auto keys = file ? secure::parse_keys(file->text, path) : file.error();
+  if (!keys) {
+    return keys.error();
+  }
+  return KeysText{.text = file->text, .ring = *keys};
+}
+
+base::Result<KeysText> read_cluster_keys(const std::string& path) {
+  auto file = read_keys(path);
+  if (file && file->ring.is_for_guests()) {
+    return base::Error{path + " is for guests: name the keys file of the storage nodes"};
+  }
+  return file;
+}
+
 Outcome new_keys(const std::string& path, bool allow_plain) {
   const std::string secret = new_secret();
   std::error_code ignored;
@@ -56,18 +78,17 @@ Outcome new_keys(const std::string& path, bool allow_plain) {
 }
 
 Outcome add_key(const std::string& path) {
-  const auto file = secure::read_secret_file(path, path);
-  const auto keys = file ? secure::parse_keys(file->text, path) : file.error();
-  if (!keys) {
-    return failed(keys.error().message);
+  const auto file = read_cluster_keys(path);
+  if (!file) {
+    return failed(file.error().message);
   }
-  if (keys->keys.size() >= secure::kMaxKeys) {
+  if (file->ring.keys.size() >= secure::kMaxKeys) {
     return failed(path + " has " + std::to_string(secure::kMaxKeys) +
                   " keys, which is the most: `brigade keys prune " + path + "` leaves the newest");
   }
   const std::string secret = new_secret();
   std::string text = secure::with_key(file->text, secret, today());
-  if (keys->authority.empty()) {
+  if (file->ring.authority.empty()) {
     text = secure::with_authority(text, new_secret(), today());
   }
   const auto written = secure::replace_secret_file(path, text);
@@ -79,54 +100,52 @@ Outcome add_key(const std::string& path) {
 }
 
 Outcome prune(const std::string& path) {
-  const auto file = secure::read_secret_file(path, path);
-  const auto keys = file ? secure::parse_keys(file->text, path) : file.error();
-  if (!keys) {
-    return failed(keys.error().message);
+  const auto file = read_cluster_keys(path);
+  if (!file) {
+    return failed(file.error().message);
   }
-  if (keys->keys.size() == 1) {
+  if (file->ring.keys.size() == 1) {
     return done(path + " has one key only");
   }
   const auto written = secure::replace_secret_file(path, secure::pruned(file->text));
   if (!written) {
     return failed(written.error().message);
   }
-  return done(path + " has only key " + secure::text(keys->keys.front().id) +
+  return done(path + " has only key " + secure::text(file->ring.keys.front().id) +
               " now: copy it to every node");
 }
 
 Outcome show_authority(const std::string& path) {
-  const auto file = secure::read_secret_file(path, path);
-  const auto keys = file ? secure::parse_keys(file->text, path) : file.error();
-  if (!keys) {
-    return failed(keys.error().message);
+  const auto file = read_cluster_keys(path);
+  if (!file) {
+    return failed(file.error().message);
   }
-  if (keys->authority.empty()) {
+  if (file->ring.authority.empty()) {
     return failed(path + " has no line brigade-ca: `brigade keys new --add " + path + "` adds one");
   }
-  return {.exit_code = kOk, .out = secure::authority_certificate(keys->authority), .err = {}};
+  return {.exit_code = kOk, .out = secure::authority_certificate(file->ring.authority), .err = {}};
 }
 
 Outcome copy_for_guests(const std::string& path, const std::string& copy) {
-  const auto file = secure::read_secret_file(path, path);
-  const auto keys = file ? secure::parse_keys(file->text, path) : file.error();
-  if (!keys) {
-    return failed(keys.error().message);
+  const auto file = read_cluster_keys(path);
+  if (!file) {
+    return failed(file.error().message);
   }
   std::error_code ignored;
   const bool exists = std::filesystem::exists(copy, ignored);
   if (exists) {
-    const auto old_file = secure::read_secret_file(copy, copy);
-    const auto old_keys = old_file ? secure::parse_keys(old_file->text, copy) : old_file.error();
-    if (!old_keys || !old_keys->authority.empty()) {
+    const auto old_file = read_keys(copy);
+    if (!old_file || !old_file->ring.authority.empty() ||
+        std::filesystem::equivalent(path, copy, ignored)) {
       return failed(copy + " exists already, and is not a keys file for guests");
     }
   }
-  const std::string text = secure::without_authority(file->text);
+  const std::string text = secure::guest_file(file->ring, today());
   const auto written =
       exists ? secure::replace_secret_file(copy, text) : secure::create_secret_file(copy, text);
-  return written ? done(copy + " has the keys of " + path + ", and cannot sign certificates")
-                 : failed(written.error().message);
+  return written
+             ? done(copy + " has the guest keys of " + path + ": start guests with --keys " + copy)
+             : failed(written.error().message);
 }
 
 void add_new(CLI::App& parent, int& exit_code) {
@@ -177,7 +196,7 @@ void add_key_commands(CLI::App& app, int& exit_code) {
   authority->callback([path, &exit_code] { exit_code = tell(show_authority(*path)); });
 
   CLI::App* guest = parent->add_subcommand(
-      "guest", "write a copy of a keys file for guests, which cannot sign certificates");
+      "guest", "write the keys file for guests, with which they can only decide");
   const auto copy = std::make_shared<std::string>();
   guest->add_option("FILE", *path, "the keys file")->required();
   guest->add_option("COPY", *copy, "the file for guests")->required();

@@ -13,6 +13,7 @@ namespace brigade::secure {
 namespace {
 
 constexpr std::string_view kKeyWord = "brigade-key";
+constexpr std::string_view kGuestKeyWord = "brigade-guest-key";
 constexpr std::string_view kAuthorityWord = "brigade-ca";
 constexpr std::string_view kBlanks = " \t\r";
 
@@ -79,7 +80,16 @@ std::string read_key(const std::vector<std::string_view>& words, KeyRing& ring) 
     return "more than " + std::to_string(kMaxKeys) +
            " keys: `brigade keys prune` leaves the newest";
   }
-  ring.keys.push_back({.id = id, .secret = *secret});
+  const bool is_guests = words.front() == kGuestKeyWord;
+  if (!ring.keys.empty() && is_guests != ring.is_for_guests()) {
+    return "a file has either brigade-key or brigade-guest-key lines: `brigade keys guest` writes "
+           "the one for guests";
+  }
+  const KeyId of = is_guests ? KeyId(base::load_be<std::uint32_t>(*secret)) : KeyId();
+  ring.keys.push_back({.id = id, .secret = *secret, .of = of});
+  if (!is_guests) {
+    ring.derived.push_back(guest_key_of(ring.keys.back()));
+  }
   return {};
 }
 
@@ -119,10 +129,20 @@ KeyId id_of(std::string_view secret) {
   return KeyId(base::load_be<std::uint32_t>(sha256("brigade key id" + std::string(secret))));
 }
 
+Key guest_key_of(const Key& cluster_key) {
+  std::string secret;
+  base::append_be(secret, cluster_key.id.value());
+  secret += hkdf(cluster_key.secret, "", "brigade guest 1", kSecretBytes - secret.size());
+  return {.id = id_of(secret), .secret = secret, .of = cluster_key.id};
+}
+
 const Key* KeyRing::find(KeyId id) const {
-  const auto found =
-      std::find_if(keys.begin(), keys.end(), [id](const Key& key) { return key.id == id; });
-  return found == keys.end() ? nullptr : &*found;
+  for (const std::vector<Key>* all : {&keys, &derived}) {
+    if (const auto found = std::ranges::find(*all, id, &Key::id); found != all->end()) {
+      return &*found;
+    }
+  }
+  return nullptr;
 }
 
 std::vector<KeyId> KeyRing::ids() const {
@@ -144,7 +164,7 @@ base::Result<KeyRing> parse_keys(std::string_view file, const std::string& name)
     if (words.empty()) {
       continue;
     }
-    if (words.front() == kKeyWord) {
+    if (words.front() == kKeyWord || words.front() == kGuestKeyWord) {
       problem = read_key(words, ring);
     } else if (words.front() == kAuthorityWord) {
       problem = read_authority(words, ring);
@@ -176,16 +196,13 @@ std::string with_authority(std::string_view file, std::string_view secret, std::
   return std::string(file) + (ends_line ? "" : "\n") + secret_line(kAuthorityWord, secret, date);
 }
 
-std::string without_authority(std::string_view file) {
-  std::string out;
-  while (!file.empty()) {
-    const std::string_view line = take_line(file);
-    const std::vector<std::string_view> words = words_of(line);
-    if (words.empty() || words.front() != kAuthorityWord) {
-      out += line;
-    }
+std::string guest_file(const KeyRing& ring, std::string_view date) {
+  std::string out = "# For the guests (--guest --keys) of the brigade cluster with the keys " +
+                    text(ring.ids()) + ".\n";
+  for (const Key& key : ring.derived) {
+    out += secret_line(kGuestKeyWord, key.secret, date);
   }
-  return out;
+  return out + (ring.allow_plain ? "allow plain\n" : "");
 }
 
 std::string with_key(std::string_view file, std::string_view secret, std::string_view date) {

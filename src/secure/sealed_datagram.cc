@@ -37,7 +37,7 @@ DatagramSealer::DatagramSealer(std::string salt) : salt_(std::move(salt)) {
 std::string_view DatagramSealer::seal(const Key& key, std::string_view plain) {
   auto derived = keys_.find(key.id);
   if (derived == keys_.end()) {
-    if (keys_.size() >= kMaxKeys) {
+    if (keys_.size() >= 2 * kMaxKeys) {
       keys_.clear();  // those of former files
     }
     derived = keys_.emplace(key.id, derive(key, salt_)).first;

@@ -44,7 +44,7 @@ class DatagramSealer {
  private:
   std::string salt_;
   std::uint64_t counter_ = 0;
-  std::map<KeyId, AeadKey> keys_;  // kMaxKeys at most
+  std::map<KeyId, AeadKey> keys_;  // kMaxKeys and their guest keys at most
   std::string sealed_;
 };
 

@@ -15,7 +15,9 @@ def test_a_guests_keys_follow_the_clusters_and_sign_nothing(tmp_path: pathlib.Pa
     keys, copy = tmp_path / "keys", tmp_path / "guest.keys"
     for flags in ((), ("--add",)):
         assert run("keys", "new", *flags, keys).returncode == run("keys", "guest", keys, copy).returncode == 0
-        assert copy.read_text().splitlines() == [line for line in keys.read_text().splitlines() if not line.startswith("brigade-ca ")]
+        assert copy.read_text().count("\nbrigade-guest-key ") == keys.read_text().count("\nbrigade-key ")
+        assert not any(line.split()[3] in copy.read_text() for line in keys.read_text().splitlines()[1:])
+    assert "is for guests" in run("keys", "new", "--add", copy).stderr
     assert copy.stat().st_mode & 0o077 == 0 and run("keys", "ca", copy).returncode != 0
     assert run("keys", "guest", copy, keys).returncode != 0 and run("keys", "ca", keys).returncode == 0
 

@@ -26,6 +26,17 @@ std::string problem(const std::string& file) {
 
 }  // namespace
 
+TEST_CASE("the file for guests has only keys that are derived, as another program derives them") {
+  const std::string line =
+      "brigade-guest-key 7f06ad4c 2027-01-05 yUvVqDVJg8ztv25ZxhEhQCWHLAmY0Fb_-MIyBcS7Kyk\n";
+  const KeyRing cluster = parse_keys(kNew + kOld, "keys").value();
+  const std::string file = guest_file(cluster, "2027-01-05");
+  CHECK(file.contains(line));
+  const KeyRing guests = parse_keys(file, "keys").value();
+  CHECK(guests == KeyRing{.keys = cluster.derived});
+  CHECK(problem(kNew + line).contains("line 2: a file has either"));
+}
+
 TEST_CASE("a keys file is read as it is written, newest key first") {
   const auto ring =
       parse_keys("# a comment\n\n" + kNew + "  " + kOld + "allow plain # for now", "k");
