@@ -5,6 +5,7 @@ brigade_room(gossip
     bootstrap.cc
     bootstrap_paxos.cc
     bootstrap_messages.cc
+    guests.cc
     messages.cc
     member_update.cc
     failure_detector.cc

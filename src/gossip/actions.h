@@ -23,11 +23,13 @@ using RequestToken = base::Id<struct RequestTokenTag>;
 struct DatagramReceived {
   std::string from;  // the address it came from; answers go there
   Datagram datagram;
+  bool of_guest = false;  // its sender has proved no more than that it is a guest
 };
 // A peer opened an exchange; the core answers it at once with AnswerStream{token}.
 struct StreamRequested {
   RequestToken token;
   StreamMessage message;
+  bool of_guest = false;  // likewise
 };
 struct StreamAnswered {
   ExchangeId exchange;
@@ -84,12 +86,14 @@ using Input = std::variant<DatagramReceived, StreamRequested, StreamAnswered, St
 struct SendDatagram {
   std::string address;
   Datagram datagram;
+  bool to_guest = false;
 };
 // Open an exchange (connect, send, wait for one answer); report it as StreamAnswered/StreamFailed.
 struct SendStream {
   std::string address;
   ExchangeId exchange;
   StreamMessage message;
+  bool to_guest = false;
 };
 struct AnswerStream {
   RequestToken token;

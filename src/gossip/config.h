@@ -25,6 +25,7 @@ enum class Bug : std::uint8_t {
   kForgetsRetransmitLimit,  // news travels for ever
   kIgnoresPacketBudget,     // a datagram takes everything that waits
   kAcceptsOtherClusters,    // the cluster id is not looked at
+  kGuestsBelieved,          // a host believes what a guest says of hosts
 };
 
 struct Config {

@@ -16,6 +16,7 @@ Core::State::State(const Config& c, Identity who, base::Prng d, TimePoint t)
       now(t),
       self{identity.id,   identity.name,        identity.address,
            identity.meta, identity.incarnation, MemberState::kAlive},
+      is_host(!config.is_guest(self.meta)),
       digests(config, identity.id, t),
       gossiped_at(t - c.gossip_interval) {
   BRIGADE_CHECK(identity.id && !identity.name.empty() && identity.name.size() <= kNameMax);
@@ -43,6 +44,9 @@ void Core::State::on(const DatagramReceived& input) {
     drop("gossip-from-self", datagram.from);
     return;
   }
+  if (!listen_to(datagram.from, input.of_guest)) {
+    return;
+  }
   heed_answer(datagram);
   for (const Update& update : datagram.updates) {
     hear(update);
@@ -54,6 +58,9 @@ void Core::State::on(const DatagramReceived& input) {
 }
 
 void Core::State::hear(const Digest& digest, NodeId from) {
+  if (hears_guest && !goes_to_guest(digest.id)) {
+    return;
+  }
   if (digest.id == self.id) {
     if (stage == Stage::kStaying && digest.incarnation == self.incarnation &&
         digests.outbid(digest)) {
@@ -77,7 +84,7 @@ void Core::State::hear(const Digest& digest, NodeId from) {
 }
 
 void Core::State::on(const StreamRequested& input) {
-  if (!well_formed(input.message)) {
+  if (!well_formed(input.message) || !listen_to(input.message.from, input.of_guest)) {
     ++stats.dropped;
     out->add(AnswerStream{input.token, message(SyncRefusal{RefusalReason::kMalformed})});
     return;
@@ -108,10 +115,10 @@ void Core::State::on(const StreamAnswered& input) {
       out->note("gossip-datagrams-blocked", round->target.value());
       probe_succeeded();
     }
-  } else if (well_formed(input.message)) {
-    on_reply(asked, input.message);
-  } else {
+  } else if (!well_formed(input.message)) {
     drop("gossip-malformed", input.message.from);
+  } else if (asked.purpose != Purpose::kProbe) {
+    on_reply(asked, input.message);
   }
 }
 
@@ -126,6 +133,7 @@ void Core::State::on(const SetMeta& input) {
     return;
   }
   self.meta = input.meta;
+  is_host = !config.is_guest(self.meta);
   // One incarnation says one thing.
   self.incarnation = self.incarnation.next();
   spread(self.id);
@@ -184,12 +192,13 @@ void Core::State::on(const Unreached& input) {
     return;
   }
   // As a ping, so that a member that takes this node for gone says so.
-  emit(peer->member.address, {identity.cluster,
-                              self.id,
-                              self.incarnation,
-                              Ping{ProbeSeq(++last_seq), input.id},
-                              {news_of(self.id)},
-                              {}});
+  emit(peer->member.address, input.id,
+       {identity.cluster,
+        self.id,
+        self.incarnation,
+        Ping{ProbeSeq(++last_seq), input.id},
+        {news_of(self.id)},
+        {}});
   if (peer->guest && input.lasts) {
     hear(Left{input.id, peer->member.incarnation});
   }
@@ -264,11 +273,15 @@ void Core::State::forget_old() {
     }
   }
   for (const NodeId id : old) {
-    members.erase(id);
-    broadcasts.remove(id);
-    digests.forget(id);
-    out->add(MemberForgotten{id});
+    forget(id);
   }
+}
+
+void Core::State::forget(NodeId id) {
+  members.erase(id);
+  broadcasts.remove(id);
+  digests.forget(id);
+  out->add(MemberForgotten{id});
 }
 
 void Core::State::finish_leaving() {
@@ -338,6 +351,7 @@ void Core::step(const Input& input, TimePoint now, Actions& out) {
   }
   if (state.stage != Stage::kGone) {
     std::visit([&state](const auto& in) { state.on(in); }, input);
+    state.hears_guest = false;
     state.run_timers();
   } else if (const auto* asked = std::get_if<StreamRequested>(&input)) {
     out.add(AnswerStream{asked->token, state.message(SyncRefusal{RefusalReason::kNotReady})});

@@ -1,6 +1,6 @@
 // The core's inside, shared by core.cc (inputs and timers), member_update.cc (what is heard),
-// verifying.cc (whether it is true), probing.cc, dissemination.cc (gossip and piggyback) and
-// push_pull.cc (exchanges, seeds).
+// guests.cc (from whom), verifying.cc (whether it is true), probing.cc, dissemination.cc (gossip
+// and piggyback) and push_pull.cc (exchanges, seeds).
 #pragma once
 
 #include <cstdint>
@@ -109,6 +109,7 @@ struct Core::State {
   void on(const Unreached& input);
   void run_timers();
   void forget_old();
+  void forget(NodeId id);
   void finish_leaving();
   void excuse(Duration lost);
   void worsen(std::uint32_t by);
@@ -133,6 +134,16 @@ struct Core::State {
   void merge(const std::vector<Member>& told, NodeId from, bool asked);
   void learn_gone(const Member& member);
   [[nodiscard]] Update news_of(NodeId id) const;
+
+  // guests.cc
+  // Nullopt: nothing is known of this member.
+  [[nodiscard]] std::optional<bool> is_guest(NodeId id) const;
+  [[nodiscard]] bool goes_to_guest(NodeId id) const { return is_guest(id).value_or(hears_guest); }
+  // Sets `hears_guest` for this input. False: a guest speaks in the name of a host.
+  bool listen_to(NodeId from, bool of_guest);
+  [[nodiscard]] bool believes(const Update& update) const;
+  [[nodiscard]] bool usurps_host(const Alive& alive) const;
+  void forget_usurper(const Alive& alive);
 
   // verifying.cc
   void verify(const Update& update, bool by_stream);
@@ -164,7 +175,7 @@ struct Core::State {
   // With as much news as fits in `most` bytes.
   void send(const std::string& address, NodeId to, decltype(Datagram::body) body,
             std::size_t most = SIZE_MAX);
-  void emit(const std::string& address, Datagram datagram);
+  void emit(const std::string& address, NodeId to, Datagram datagram);
   void tell_hosts(const Digest& own);
   void fill(Datagram& datagram, NodeId to, std::size_t most);
   void add_updates(Datagram& datagram, BroadcastQueue::Room& room);
@@ -195,6 +206,8 @@ struct Core::State {
   Actions* out = nullptr;  // of the running step
 
   Member self;
+  bool is_host;
+  bool hears_guest = false;  // this host is handling what a guest has sent
   Stage stage = Stage::kStaying;
   std::uint32_t health = 0;
   Stats stats;

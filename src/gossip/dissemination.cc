@@ -25,8 +25,14 @@ void Core::State::gossip_turn() {
   }
   gossiped_at = now;
   gossip_at = base::kNever;
-  const std::vector<NodeId> listeners =
+  std::vector<NodeId> listeners =
       members.pick_listeners(config.fanout, now - config.gossip_to_dead, rng);
+  if (is_host && !broadcasts.empty() && members.live_guests() > 0) {
+    // No guest can pass the news of one host on to another.
+    const std::vector<NodeId> hosts = members.pick_hosts(config.fanout, rng);
+    std::erase_if(listeners, [&](NodeId id) { return std::ranges::contains(hosts, id); });
+    listeners.insert(listeners.begin(), hosts.begin(), hosts.end());
+  }
   for (const NodeId id : listeners) {
     if (broadcasts.empty() && !digests.waiting()) {
       break;
@@ -47,7 +53,7 @@ void Core::State::send(const std::string& address, NodeId to, decltype(Datagram:
   if (pure_gossip && datagram.updates.empty() && datagram.digests.empty()) {
     return;  // the digest budget is used up
   }
-  emit(address, std::move(datagram));
+  emit(address, to, std::move(datagram));
 }
 
 // Hosts place replicas by each other's digests. Those must not drown among the digests of guests.
@@ -55,15 +61,16 @@ void Core::State::tell_hosts(const Digest& own) {
   if (digests.is_urgent() || members.live_guests() > 0) {
     for (const NodeId id :
          members.pick_hosts(digests.is_urgent() ? kMembersMax : config.digest_own_copies, rng)) {
-      emit(find(id)->address, {identity.cluster, self.id, self.incarnation, Gossip{}, {}, {own}});
+      emit(find(id)->address, id,
+           {identity.cluster, self.id, self.incarnation, Gossip{}, {}, {own}});
     }
   }
 }
 
-void Core::State::emit(const std::string& address, Datagram datagram) {
+void Core::State::emit(const std::string& address, NodeId to, Datagram datagram) {
   ++stats.datagrams_sent;
   stats.bytes_sent_bound += size_bound(datagram);
-  out->add(SendDatagram{address, std::move(datagram)});
+  out->add(SendDatagram{address, std::move(datagram), goes_to_guest(to)});
 }
 
 void Core::State::fill(Datagram& datagram, NodeId to, std::size_t most) {

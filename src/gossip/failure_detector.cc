@@ -22,6 +22,12 @@ void Core::State::add_to_order(NodeId id) {
 }
 
 NodeId Core::State::next_target() {
+  // Only hosts can tell a host that another has failed, so every second probe is for them.
+  if (is_host && stats.probes % 2 == 1 && members.live_guests() > 0) {
+    if (const std::vector<NodeId> host = members.pick_hosts(1, rng); !host.empty()) {
+      return host.front();
+    }
+  }
   // Each pass drops who is not live any more; a second one starts with the survivors.
   for (int pass = 0; pass < 2; ++pass) {
     while (order_next < order.size()) {
@@ -74,7 +80,8 @@ void Core::State::widen_probe() {
     return;
   }
   const std::string address = target->member.address;
-  round->helpers = members.pick_alive(config.indirect_probes, round->target, rng);
+  round->helpers =
+      members.pick_alive(config.indirect_probes, round->target, rng, is_host && !target->guest);
   for (const NodeId id : round->helpers) {
     send(members.find(id)->member.address, id, PingRequest{round->seq, round->target, address});
   }
@@ -164,7 +171,8 @@ void Core::State::answer(const DatagramReceived& input, const Ack& ack) {
   if (round && ack.seq == round->seq) {
     if (from == round->target) {
       probe_succeeded();
-    } else if (round->widens == base::kNever && members.find(from) != nullptr) {
+    } else if (round->widens == base::kNever && members.find(from) != nullptr &&
+               (!hears_guest || goes_to_guest(round->target))) {
       COVERED("a helper vouches for a member that we do not reach");
       probe_succeeded();
     }

@@ -94,11 +94,11 @@ void MemberTable::erase(NodeId id) {
   peers_.erase(id);
 }
 
-std::vector<NodeId> MemberTable::pick_alive(std::size_t count, NodeId except,
-                                            base::Prng& rng) const {
+std::vector<NodeId> MemberTable::pick_alive(std::size_t count, NodeId except, base::Prng& rng,
+                                            bool only_hosts) const {
   std::vector<NodeId> pool;
   for (const NodeId id : live_) {
-    if (id != except && !suspects_.contains(id)) {
+    if (id != except && !suspects_.contains(id) && !(only_hosts && find(id)->guest)) {
       pool.push_back(id);
     }
   }

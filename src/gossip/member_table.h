@@ -55,8 +55,8 @@ class MemberTable {
   [[nodiscard]] std::vector<Member> list(const Member& self, TimePoint now) const;
 
   // Up to `count` distinct live peers other than `except`, alive only, in random order.
-  [[nodiscard]] std::vector<NodeId> pick_alive(std::size_t count, NodeId except,
-                                               base::Prng& rng) const;
+  [[nodiscard]] std::vector<NodeId> pick_alive(std::size_t count, NodeId except, base::Prng& rng,
+                                               bool only_hosts = false) const;
   // Up to `count` distinct peers to talk to: the live ones, and those dead since after
   // `dead_since`.
   [[nodiscard]] std::vector<NodeId> pick_listeners(std::size_t count, TimePoint dead_since,

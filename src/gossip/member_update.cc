@@ -41,10 +41,16 @@ Alive alive_of(const Member& m) {
 }  // namespace
 
 void Core::State::hear(const Update& update, bool by_stream) {
+  if (!believes(update)) {
+    return;
+  }
   MemberUpdate news = std::visit(Reading{}, update);
   if (news.id == self.id) {
     hear_of_self(news);
     return;
+  }
+  if (news.alive != nullptr) {
+    forget_usurper(*news.alive);
   }
   const Peer* peer = members.find(news.id);
   if (news.alive != nullptr) {
@@ -104,7 +110,9 @@ void Core::State::hear_of_peer(const MemberUpdate& news) {
   }
   const auto state = peer == nullptr ? std::nullopt : std::optional(peer->member.state);
   const MergeRule ruling = rule(state, news.state, relation);
-  if (ruling.verdict == Verdict::kAdopt) {
+  if (ruling.verdict == Verdict::kAdopt && news.alive != nullptr && usurps_host(*news.alive)) {
+    drop("gossip-guest-as-host", news.id);
+  } else if (ruling.verdict == Verdict::kAdopt) {
     adopt(peer, news, ruling.next);
   } else if (ruling.verdict == Verdict::kConfirm) {
     confirm(*peer, news.accuser);
@@ -144,14 +152,14 @@ void Core::State::adopt(Peer* peer, const MemberUpdate& news, MemberState next) 
   peer->accuser = news.accuser;
   next = peer->guest && next == MemberState::kDead ? MemberState::kLeft : next;
   if (next == MemberState::kSuspect) {
-    members.set_suspect(*peer, Suspicion(suspicion_bounds(config, live_count()), news.accuser, now),
-                        now);
+    const std::size_t judges = live_count() - (is_host && !peer->guest ? members.live_guests() : 0);
+    members.set_suspect(*peer, Suspicion(suspicion_bounds(config, judges), news.accuser, now), now);
   } else {
     members.set_state(*peer, next, now);
   }
   if (!is_live(next)) {
     forget_at = std::min(forget_at, forgotten_at(*peer, config));
-    if (!peer->guest && stage == Stage::kStaying && config.is_guest(self.meta)) {
+    if (!peer->guest && stage == Stage::kStaying && !is_host) {
       seek_at = std::min(seek_at, now + config.join_retry);  // a host that returns calls no guest
     }
   } else if (before && !is_live(*before)) {
@@ -169,12 +177,14 @@ void Core::State::adopt(Peer* peer, const MemberUpdate& news, MemberState next) 
 }
 
 // One node answers at an address. Whoever was there before is gone: it came back without its data,
-// under another id, or it moved and says so itself.
+// under another id, or it moved and says so itself. A host also takes its name from a guest.
 void Core::State::succeed_at_address(const Member& member) {
   std::vector<MemberUpdate> gone;
   for (const NodeId id : members.live()) {
     const Member& other = members.find(id)->member;
-    if (id != member.id && other.address == member.address) {
+    const bool is_usurper =
+        other.name == member.name && goes_to_guest(id) && !goes_to_guest(member.id);
+    if (id != member.id && (other.address == member.address || is_usurper)) {
       gone.push_back({id, MemberState::kDead, other.incarnation, self.id, nullptr});
     }
   }

@@ -21,7 +21,9 @@ ExchangeId Core::State::exchange(Purpose purpose, const std::string& address, St
   }
   const ExchangeId id(++last_exchange);
   exchanges[id] = Exchange{purpose, address, now + config.stream_timeout};
-  out->add(SendStream{address, id, message(std::move(body))});
+  const auto* const ping = std::get_if<StreamPing>(&body);
+  const bool to_guest = ping != nullptr && goes_to_guest(ping->target);
+  out->add(SendStream{address, id, message(std::move(body)), to_guest});
   return id;
 }
 
@@ -46,7 +48,7 @@ void Core::State::sync_turn() {
     return;
   }
   sync_at = base::kNever;
-  const std::vector<NodeId> partner = members.pick_alive(1, self.id, rng);
+  const std::vector<NodeId> partner = members.pick_alive(1, self.id, rng, is_host);
   if (!partner.empty()) {
     ++stats.syncs;
     exchange(Purpose::kSync, members.find(partner.front())->member.address, sync_request());
@@ -167,7 +169,8 @@ bool Core::State::name_taken(NodeId from, const SyncRequest& sync) const {
     }
     const Member* holder =
         member.name == self.name ? &self : find(members.namesake(member.name, member.id));
-    return holder != nullptr && holder->address != member.address;
+    return (holder != nullptr && holder->address != member.address) ||
+           usurps_host({member.id, member.name, member.address, member.meta, member.incarnation});
   });
 }
 

@@ -10,10 +10,11 @@ namespace brigade::gossip::guests_test {
 constexpr std::size_t kHosts = 3;
 
 struct Fleet : sim::MembershipWorld {
-  explicit Fleet(std::size_t guests)
+  explicit Fleet(std::size_t guests, Bug bug = Bug::kNone)
       : MembershipWorld(1, {.forget_after = seconds(100),
                             .forget_guest_after = seconds(30),
-                            .is_guest = [](const Bytes& meta) { return !meta.empty(); }}) {
+                            .is_guest = [](const Bytes& meta) { return !meta.empty(); },
+                            .bug = bug}) {
     look_every(64);
     for (std::size_t i = 0; i < kHosts + guests; ++i) {
       join(i >= kHosts);
@@ -22,11 +23,16 @@ struct Fleet : sim::MembershipWorld {
     REQUIRE(converged());
   }
   std::size_t join(bool guest, const std::vector<std::size_t>& seeds = {0, 1, 2}) {
-    const std::size_t machine = add();
+    const std::size_t machine = add({7, 7}, Bytes(std::string(guest ? "guest" : "")));
     set_seeds(machine, seeds);
     start(machine);
-    step(machine, SetMeta{Bytes(std::string(guest ? "guest" : ""))});
     return machine;
+  }
+  // The first host gets this under a guest key.
+  void tell(NodeId from, std::vector<Update> updates, std::vector<Digest> digests = {}) {
+    const Datagram datagram{
+        {7, 7}, from, Incarnation::of_start(1), Gossip{}, std::move(updates), std::move(digests)};
+    step(0, DatagramReceived{.from = address(kHosts), .datagram = datagram, .of_guest = true});
   }
 };
 
@@ -95,6 +101,56 @@ TEST_CASE("hosts hear each other's digests at once among guests, or if they are 
       }
       fleet.run_for(seconds(urgent ? 0 : 1));
     }
+  }
+}
+
+TEST_CASE("a host believes no guest about a host, and the opposite is caught") {
+  for (const Bug bug : {Bug::kNone, Bug::kGuestsBelieved}) {
+    Fleet fleet(1, bug);
+    const Member host = fleet.core(1).self();
+    for (const NodeId from : {fleet.id(kHosts), host.id}) {
+      fleet.tell(from, {Dead{host.id, host.incarnation, from}},
+                 {{host.id, host.incarnation, 1000, Bytes(std::string("drains"))}});
+    }
+    CHECK((fleet.state(0, 1) == MemberState::kAlive) == (bug == Bug::kNone));
+    CHECK(fleet.core(0).digest(host.id).has_value() == (bug != Bug::kNone));
+  }
+}
+
+TEST_CASE("a guest that has claimed the id of an unknown host gives way to that host") {
+  Fleet fleet(1);
+  const std::size_t late = fleet.add();
+  const Alive claim{fleet.id(late), "usurper", "elsewhere:1", Bytes(std::string("guest")),
+                    Incarnation::of_start(9)};
+  ProbeSeq asked;
+  fleet.watch([&](std::size_t, const Action& action) {
+    const auto* const send = std::get_if<SendDatagram>(&action);
+    if (const auto* const ping = send != nullptr && send->address == claim.address
+                                     ? std::get_if<Ping>(&send->datagram.body)
+                                     : nullptr) {
+      CHECK(send->to_guest);
+      asked = ping->seq;
+    }
+  });
+  fleet.tell(claim.id, {claim});
+  fleet.step(0,
+             DatagramReceived{
+                 claim.address, {{7, 7}, claim.id, claim.incarnation, Ack{asked}, {}, {}}, true});
+  REQUIRE(fleet.core(0).find(claim.id) != nullptr);
+  fleet.look_every(UINT64_MAX);  // the checker takes a falling incarnation for a fault
+  fleet.set_seeds(late, {0});
+  fleet.start(late);
+  fleet.run_for(seconds(10));
+  CHECK(*fleet.core(0).find(claim.id) == fleet.core(late).self());
+}
+
+TEST_CASE("hosts miss a host as soon among many guests as among none") {
+  for (const std::size_t guests : {0U, 40U}) {
+    Fleet fleet(guests);
+    fleet.crash(2);
+    fleet.run_for(seconds(15));
+    CHECK(fleet.state(0, 2) == MemberState::kDead);
+    CHECK(fleet.state(1, 2) == MemberState::kDead);
   }
 }
 

@@ -19,7 +19,7 @@ std::string first_address(std::size_t machine) {
 MembershipWorld::MembershipWorld(std::uint64_t seed, gossip::Config config)
     : config_(config), rng_(seed) {}
 
-std::size_t MembershipWorld::add(gossip::ClusterId cluster) {
+std::size_t MembershipWorld::add(gossip::ClusterId cluster, base::Bytes meta) {
   const std::size_t number = machines_.size();
   Machine machine;
   machine.home = cluster;
@@ -28,6 +28,7 @@ std::size_t MembershipWorld::add(gossip::ClusterId cluster) {
   machine.identity.id = gossip::NodeId(100 + number);
   machine.identity.name = "n" + std::to_string(number);
   machine.identity.address = first_address(number);
+  machine.identity.meta = std::move(meta);
   machines_.push_back(std::move(machine));
   return number;
 }

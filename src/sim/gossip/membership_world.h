@@ -42,7 +42,7 @@ class MembershipWorld {
   MembershipWorld& operator=(const MembershipWorld&) = delete;
 
   // A machine of this cluster, not running yet; its seeds are its own to set. Returns its number.
-  std::size_t add(gossip::ClusterId cluster = {7, 7});
+  std::size_t add(gossip::ClusterId cluster = {7, 7}, base::Bytes meta = {});
   void set_seeds(std::size_t machine, const std::vector<std::size_t>& seeds);
   // A new machine that must learn its cluster from a seed.
   void make_newcomer(std::size_t machine);
