@@ -40,6 +40,7 @@ brigade_room(node
     allocator/share_steps.cc
     allocator/whole_level.cc
     cluster/agreed_clock.cc
+    cluster/guest_gate.cc
     cluster/lag_detector.cc
     cluster/link_monitor.cc
     cluster/members.cc

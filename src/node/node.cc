@@ -15,8 +15,7 @@ constexpr int kPasses = 16;
 constexpr std::size_t kClocksAsked = 4;
 constexpr const char* kNoAgreedTime = "most members have not told their time yet";
 
-template <class Message, class... Kinds>
-concept AnyOf = (std::is_same_v<Message, Kinds> || ...);
+using base::AnyOf;
 
 // A lease of a key has its leader as the giver; others move between the nodes' shares of a limit.
 bool is_of_key(const LedgerId& id) {
@@ -166,8 +165,10 @@ void Node::forgotten(NodeId peer) {
 void Node::heard(NodeId peer, const NodeDigest& digest, Instant now) {
   members_.heard(peer, digest);
   regions_.heard(peer, now.slow);
-  for (const LeadReport& lead : digest.leads) {
-    note_leader(lead.shard, peer, lead.term, now);
+  if (!members_.is_guest(peer)) {
+    for (const LeadReport& lead : digest.leads) {
+      note_leader(lead.shard, peer, lead.term, now);
+    }
   }
   limits_.heard(peer, digest, now);
 }

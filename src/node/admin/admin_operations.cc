@@ -173,7 +173,7 @@ TimePoint AdminOperations::next_deadline(Instant now) const {
 void AdminOperations::changed(const std::vector<ChangeEvent>& changes) {
   changes_.add(changes);
   for (const auto& [id, peer] : context_.node.members.peers()) {
-    if (peer.live) {
+    if (peer.live && !peer.guest) {  // events name customers
       context_.node.outbox.send(id, SurveyReply{.changes = changes});
     }
   }

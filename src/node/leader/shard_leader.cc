@@ -111,7 +111,12 @@ void ShardLeader::on(NodeId from, const ProposeRequest& submit, Instant now) {
     }
     return;
   }
-  if (auto* returned = std::get_if<ReturnSession>(&command)) {
+  const auto is_senders = [&](Account account) {
+    const auto session = context_.store.sessions().find(account);
+    return session == context_.store.sessions().end() || session->second.node == from;
+  };
+  if (auto* returned = std::get_if<ReturnSession>(&command);
+      returned != nullptr && is_senders(returned->account)) {
     returned->stamp = stamp;
   } else if (auto* remove = std::get_if<RemoveNode>(&command)) {
     remove->stamp = stamp;

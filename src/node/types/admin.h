@@ -43,6 +43,7 @@ struct MemberInfo {
   std::string program = {};                 // "0.1.0"; empty: not known
   bool guest = false;                       // it stores no shard (protocol 8.11)
   std::uint32_t starts = 0;                 // tells its processes apart; not sent
+  bool has_cluster_key = false;             // a guest whose keys file controls the cluster
 };
 
 // ---- status (docs/reference/monitoring.md) ----
@@ -53,6 +54,9 @@ struct MemberView {
   std::uint32_t votes = 0;       // shards in which it is a voter, dead or alive
   bool has_other_users = false;  // than most members that live
   bool lacks_users = false;      // it lives and has none, while another member has some
+  // From kGuestKeysVersion on, what is left of the move to guest keys.
+  bool needs_guest_key = false;
+  bool needs_new_key = false;  // it accepts a cluster key that a guest has had
 };
 struct ShardView {
   std::uint32_t id = 0;

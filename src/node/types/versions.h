@@ -24,6 +24,8 @@ constexpr ClusterVersion kJointTakesVersion = 15;
 // From this one on owners keep the reservations of rates, any reservation can be renewed, and a
 // sliding window counts settled costs.
 constexpr ClusterVersion kRealCostVersion = 15;
+// From this one on all storage nodes accept guest keys.
+constexpr ClusterVersion kGuestKeysVersion = 15;
 // From this one on a replica stores the records that requests change in pages.
 constexpr ClusterVersion kRecordPagesVersion = 15;
 

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "node/cluster/guest_gate.h"
 #include "sim/cluster/checkers/checkers.h"
 #include "sim/cluster/machine.h"
 #include "sim/cluster/proxy.h"
@@ -246,7 +247,12 @@ void World::perform(Machine& machine, node::Actions& actions, Instant now) {
     const std::size_t parts = requests != nullptr ? requests->all.size() : 1;
     deliver(
         machine.id, send.to, Kind::kNode,
-        [this, from = machine.id, message = std::move(send.message)](Machine& to, Instant when) {
+        [this, from = machine.id, of_guest = machine.guest, message = std::move(send.message)](
+            Machine& to, Instant when) mutable {
+          if (of_guest && !to.guest && !node::admit_from_guest(message)) {
+            checkers_->fail("a host drops a guest's message of kind " +
+                            std::to_string(message.index()));
+          }
           to.node->received(from, message, when);
           checkers_->reservations().received(to, message);
         },
@@ -599,7 +605,7 @@ void World::declare(bucket::LimitSpec spec) {
 // Again until somebody serves them: the first try may meet a crash.
 void World::declare_all() {
   Machine& machine = *machines_[rng_.below(machines_.size())];
-  if (machine.node && now_ >= machine.paused_until) {
+  if (machine.node && !machine.guest && now_ >= machine.paused_until) {
     const auto declared = checkers_->limits().declared();
     if (machine.node->limits().size() + throttles_.size() >= declared.size()) {
       return;

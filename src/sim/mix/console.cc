@@ -12,7 +12,13 @@ constexpr int kInsistTries = 60;
 }  // namespace
 
 void Console::call(std::int64_t wanted, const node::AdminRequest& request, Reply reply) {
-  call_at(stage_.running(wanted).value_or(0), request, std::move(reply));
+  // A guest takes no commands.
+  std::optional<std::size_t> machine = stage_.running(wanted);
+  for (std::size_t tries = stage_.world.machines(); machine && stage_.world.machine(*machine).guest;
+       --tries) {
+    machine = tries > 0 ? stage_.running(static_cast<std::int64_t>(*machine) + 1) : std::nullopt;
+  }
+  call_at(machine.value_or(0), request, std::move(reply));
 }
 
 void Console::call_at(std::size_t machine, const node::AdminRequest& request, Reply reply) {
