@@ -46,3 +46,8 @@ target_link_libraries(test_sockets PRIVATE brigade_app brigade_cli brigade_test_
 brigade_together(test_sockets)
 add_test(NAME sockets COMMAND test_sockets)
 set_tests_properties(sockets PROPERTIES LABELS e2e TIMEOUT 600)
+
+add_executable(stolen-key EXCLUDE_FROM_ALL e2e/stolen_key.cc)
+target_include_directories(stolen-key PRIVATE ${CMAKE_SOURCE_DIR})
+target_compile_options(stolen-key PRIVATE -O0)
+target_link_libraries(stolen-key PRIVATE brigade_app brigade_warnings)

@@ -38,6 +38,8 @@ class AdminService {
     then();
     return true;
   }
+  // If this node is a guest: the sentence that sends an operator to a storage node.
+  [[nodiscard]] virtual std::optional<std::string> refusal_of_guest() const { return {}; }
   // Of every member, this node too.
   [[nodiscard]] virtual std::vector<KeyHolder> key_holders() const { return {}; }
   // What this node saw of its cluster; null before it began to look.

@@ -22,8 +22,8 @@ constexpr std::size_t kBackgroundJobsMax = 32;
 
 }  // namespace
 
-AdminGateway::AdminGateway(host::Clock& clock, Calls calls)
-    : clock_(clock), calls_(std::move(calls)) {}
+AdminGateway::AdminGateway(host::Clock& clock, Calls calls, bool is_guest)
+    : clock_(clock), calls_(std::move(calls)), is_guest_(is_guest) {}
 
 void AdminGateway::serve(node::Node& node, ProcessFacts facts) {
   node_ = &node;
@@ -43,6 +43,36 @@ std::int64_t AdminGateway::wall_ms() const {
     calls_.touch();
   }
   return node_->agreed_time().known() ? node_->agreed_time().ms_at(now) : own_ms;
+}
+
+std::optional<std::string> AdminGateway::refusal_of_guest() const {
+  if (!is_guest_) {
+    return std::nullopt;
+  }
+  const std::string refusal = "this node is a guest, which only decides: ask a storage node";
+  if (node_ != nullptr) {
+    for (const auto& [id, peer] : node_->peers()) {
+      if (peer.state == "alive" && !peer.guest && !peer.addresses.http.empty()) {
+        return refusal + ", such as " + peer.name + " at " + peer.addresses.http;
+      }
+    }
+  }
+  return refusal;
+}
+
+// First the guests need their own file. Only then does a new cluster key stay away from them.
+void AdminGateway::add_key_troubles(node::StatusView& view) const {
+  if (view.cluster_version < node::kGuestKeysVersion) {
+    return;
+  }
+  for (node::MemberView& member : view.members) {
+    member.needs_guest_key = member.info.live && member.info.has_cluster_key;
+  }
+  const bool is_next = std::ranges::none_of(view.members, &node::MemberView::needs_guest_key);
+  for (node::MemberView& member : view.members) {
+    member.needs_new_key =
+        is_next && member.info.id == view.node.id && calls_.accepts_exposed_key();
+  }
 }
 
 void AdminGateway::admin(node::AdminRequest request, const std::string& who,
@@ -186,6 +216,7 @@ void AdminGateway::deliver(std::vector<node::AdminAnswer>& answers) {
           member.info.program = facts_.version;
         }
       }
+      add_key_troubles(view);
       view.cluster_id = facts_.cluster;
       view.cluster_name = facts_.cluster_name;
       view.clock_wait = node_->clock_wait();
@@ -221,7 +252,7 @@ void AdminGateway::follow_cluster() {
   const node::NodeConfig& self = node_->config();
   history_.saw({.id = self.id, .name = self.name, .state = "alive", .addresses = {}, .home = {}},
                node_->peers(), wall_ms);
-  if (history_.wants_status(wall_ms)) {
+  if (!is_guest_ && history_.wants_status(wall_ms)) {
     submit(node::GetStatus{}, [](const node::AdminReply&) {});
   }
 }

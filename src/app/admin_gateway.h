@@ -39,10 +39,11 @@ class AdminGateway final : public api::AdminService {
     std::function<void()> invalidate_metrics;  // a request may change what they show
     std::function<std::string()> not_ready_because;
     std::function<std::vector<api::KeyHolder>()> key_holders;
+    std::function<bool()> accepts_exposed_key;        // a cluster key that a guest has had
     std::function<void(std::function<void()>)> post;  // runs it on the loop; called on any thread
   };
 
-  AdminGateway(host::Clock& clock, Calls calls);
+  AdminGateway(host::Clock& clock, Calls calls, bool is_guest = false);
 
   // From now on requests go to this node. Requires: it outlives this gateway.
   void serve(node::Node& node, ProcessFacts facts);
@@ -59,6 +60,7 @@ class AdminGateway final : public api::AdminService {
   void admin(node::AdminRequest request, const std::string& who,
              std::function<void(node::AdminReply&&)> answer) override;
   bool in_background(const std::function<void()>& work, const std::function<void()>& then) override;
+  [[nodiscard]] std::optional<std::string> refusal_of_guest() const override;
   [[nodiscard]] std::vector<api::KeyHolder> key_holders() const override {
     return calls_.key_holders();
   }
@@ -71,6 +73,7 @@ class AdminGateway final : public api::AdminService {
   using AdminDone = std::function<void(node::AdminReply&&)>;
 
   void submit(node::AdminRequest request, AdminDone done);
+  void add_key_troubles(node::StatusView& view) const;
   // Returns what completes a declaration after the node's reply, and then calls `done`.
   AdminDone after_declaring(const node::PutLimits& request, const std::string& who, AdminDone done);
   // Submits the request and records what it changed. `before` holds the overrides that it replaces.
@@ -83,6 +86,7 @@ class AdminGateway final : public api::AdminService {
 
   host::Clock& clock_;
   Calls calls_;
+  bool is_guest_;
   node::Node* node_ = nullptr;
   ProcessFacts facts_;
   api::ClusterHistory history_;

@@ -21,7 +21,7 @@ std::vector<std::string> problems_in_files(const NodeOptions& options) {
     return result.has_value();
   };
   asio::io_context io;
-  if (KeysFile keys(io, options.keys); passes(keys.open())) {
+  if (KeysFile keys(io, options.keys, options.guest); passes(keys.open())) {
     passes(check_exposure(options, keys.keys()));
   }
   if (!options.limits.empty()) {

@@ -184,10 +184,11 @@ base::Status check_guest(const NodeOptions& options) {
     return Error{
         "--guest founds no cluster: name the nodes that store shards with --seed or --seed-dns"};
   }
-  if (options.guest && options.apply_limits && options.names_apply_limits) {
+  if (options.guest &&
+      (!options.limits.empty() || (options.apply_limits && options.names_apply_limits))) {
     return Error{
-        "--apply-limits compares with the last start, of which a guest stores nothing: give it to "
-        "a node without --guest"};
+        "a guest declares no limits: give --limits and --apply-limits to the nodes without "
+        "--guest"};
   }
   return base::ok();
 }

@@ -69,7 +69,7 @@ void warn_of_losses(const node::Node& node) {
 Runtime::Runtime(NodeOptions options)
     : options_(std::move(options)),
       load_(load_roots(options_)),
-      keys_file_(io_, options_.keys),
+      keys_file_(io_, options_.keys, options_.guest),
       gateway_(clock_, {.touch = [this] { touch(); },
                         .schedule_turn = [this](base::Instant now) { schedule_turn(now); },
                         .sampled = [this] { return sampled(); },
@@ -86,7 +86,9 @@ Runtime::Runtime(NodeOptions options)
                   [this] {
                     return membership_ ? membership_->key_holders() : std::vector<api::KeyHolder>();
                   },
-              .post = [this](std::function<void()> work) { asio::post(io_, std::move(work)); }}),
+              .accepts_exposed_key = [this] { return accepts_exposed_key(); },
+              .post = [this](std::function<void()> work) { asio::post(io_, std::move(work)); }},
+             options_.guest),
       signals_(io_) {}
 
 Runtime::~Runtime() {
@@ -358,9 +360,9 @@ void Runtime::received(const gossip::BootstrapMessage& message) {
   }
 }
 
-void Runtime::received(const std::string& from, gossip::Datagram datagram) {
+void Runtime::received(gossip::DatagramReceived datagram) {
   if (membership_) {
-    membership_->received(from, std::move(datagram));
+    membership_->received(std::move(datagram));
   }
 }
 
@@ -370,9 +372,9 @@ void Runtime::reached(base::NodeId peer) {
   }
 }
 
-void Runtime::requested(gossip::StreamMessage message, net::Answer answer) {
+void Runtime::requested(gossip::StreamRequested request, net::Answer answer) {
   if (membership_) {
-    membership_->requested(std::move(message), std::move(answer));
+    membership_->requested(std::move(request), std::move(answer));
   } else {
     answer({});  // else it keeps others from being answered until the requester gives up
   }

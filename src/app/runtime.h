@@ -81,6 +81,8 @@ class Runtime final : public PeerInbox {
   void watch_services();
   void join_members();
   void remember_members();
+  void remember_exposed(const std::vector<secure::KeyId>& keys);
+  [[nodiscard]] bool accepts_exposed_key() const;
   void declare_limits();
   // What keeps this node from being ready.
   [[nodiscard]] std::string waiting_for(base::Instant now) const;
@@ -91,12 +93,12 @@ class Runtime final : public PeerInbox {
   void received(base::NodeId from, const node::PeerMessage& message) override;
   void received(base::ShardId shard, const raft::Message& message) override;
   void received(const gossip::BootstrapMessage& message) override;
-  void received(const std::string& from, gossip::Datagram datagram) override;
+  void received(gossip::DatagramReceived datagram) override;
   void relayed(base::NodeId from, const node::RelayMessage& message) override {
     gateway_.relayed(from, message);
   }
   void reached(base::NodeId peer) override;
-  void requested(gossip::StreamMessage message, net::Answer answer) override;
+  void requested(gossip::StreamRequested request, net::Answer answer) override;
   void duplicate_id(const std::string& problem, net::DuplicateEvidence evidence) override;
   void called_by_other_cluster(const std::string& address) override;
   void outdated(const std::string& reason) override;

@@ -176,7 +176,7 @@ base::Status Runtime::open_peers() {
                                  .advertised = advertised_,
                                  .guest = options_.guest},
                         .seed = host::draw_seed(),
-                        .keys = std::make_shared<net::PeerKeys>(keys_file_.keys())};
+                        .keys = std::make_shared<net::PeerKeys>(keys_file_.keys(), options_.guest)};
   mesh.limits.inbounds = connections_max_.peers;
   if (facts_.initial_cluster) {
     mesh.self.cluster = facts_.initial_cluster->cluster;
@@ -464,6 +464,7 @@ void Runtime::start_membership(const gossip::InitialCluster& initial_cluster) {
                                .clock = clock_,
                                .touch = [this] { touch(); },
                                .members_changed = [this] { remember_members(); },
+                               .exposed = [this](const auto& keys) { remember_exposed(keys); },
                                .refused =
                                    [this](const std::string& problem) {
                                      if (announced_) {
@@ -514,6 +515,25 @@ void Runtime::remember_members() {
   }
 }
 
+// `status` asks for a rotation until these keys are gone, also after a restart.
+void Runtime::remember_exposed(const std::vector<secure::KeyId>& keys) {
+  std::vector<secure::KeyId>& known = facts_.exposed_keys;
+  const auto is_known = [&](secure::KeyId id) { return std::ranges::contains(known, id); };
+  if (std::ranges::all_of(keys, is_known)) {
+    return;
+  }
+  std::erase_if(known, [&](secure::KeyId id) {
+    return peers_->keys().find(id) == nullptr || std::ranges::contains(keys, id);
+  });
+  known.append_range(keys);
+  storage_->submit({.identity = exposed(known)}, [] {});
+}
+
+bool Runtime::accepts_exposed_key() const {
+  return std::ranges::any_of(
+      facts_.exposed_keys, [&](secure::KeyId id) { return keys_file_.keys().find(id) != nullptr; });
+}
+
 void Runtime::fail(const std::string& problem) {
   std::fprintf(stderr, "brigade node: %s\n", base::escaped_lines(problem).c_str());
   stop(kCannotWork);
@@ -529,7 +549,8 @@ std::string Runtime::waiting_for(base::Instant now) const {
   const auto [joined, silent, refused] =
       membership_ ? membership_->core().join_progress() : gossip::JoinProgress();
   if (refused && refused->reason == gossip::RefusalReason::kNameTaken) {
-    return "waiting to join as a guest: a live member has the name " + options_.name;
+    return "waiting to join as a guest: another member has the name " + options_.name +
+           ", or a storage node its address";
   }
   const std::string reason = node_->not_ready_because(now);
   return silent.empty() ? reason : reason + "; no member answers at " + listed(silent);

@@ -24,9 +24,9 @@ std::string why_unfit(const std::string& voter, const json& shard,
   if (flag_at(*member, "draining")) {
     return voter + " is draining";
   }
-  // These are troubles of its requests, and it votes as well with them.
-  const std::set<std::string> harmless{"undecided", "unknown_limits", "wrong_tokens", "other_users",
-                                       "no_users"};
+  // It votes as well with these troubles.
+  const std::set<std::string> harmless{"undecided",   "unknown_limits", "wrong_tokens",
+                                       "other_users", "no_users",       "exposed_key"};
   const auto troubles = texts_at(*member, "troubles");
   const auto first =
       std::ranges::find_if(troubles, [&](const auto& one) { return !harmless.contains(one); });
@@ -73,8 +73,8 @@ std::string lacks_limits_text(const std::string& node) {
 }
 
 bool is_only_a_note(const json& member, const std::string& trouble) {
-  const bool of_settings =
-      trouble == "unknown_limits" || trouble == "other_users" || trouble == "no_users";
+  const bool of_settings = trouble == "unknown_limits" || trouble == "other_users" ||
+                           trouble == "no_users" || trouble == "cluster_key";
   return trouble == "wrong_tokens" || (is_guest(member) && !of_settings);
 }
 
@@ -111,6 +111,8 @@ std::vector<std::string> troubles_of(const json& member) {
       {"wrong_tokens", " rejects access tokens"},
       {"other_users", " has other users or tokens than its peers"},
       {"no_users", " has no --users: whoever reaches it may do everything"},
+      {"cluster_key", " is a guest, but its keys file controls the cluster"},
+      {"exposed_key", " accepts a cluster key that guests have had"},
       {"wrong_clock", " has a wrong clock: " + whole(offset_ms / 1000) +
                           (offset_ms > 0 ? " s ahead" : " s behind")}};
   std::vector<std::string> all;

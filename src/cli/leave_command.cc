@@ -49,6 +49,9 @@ int leave_cluster(NodeFlags flags, const LeaveFlags& wanted) {
                  : tell(failed("no live member is named " + wanted.name +
                                ": see `brigade members`, and use `brigade remove` for a dead one"));
     }
+    if (flag_at(*member, "guest")) {
+      return tell(failed(wanted.name + " is a guest: stop its process, and it leaves by itself"));
+    }
     const auto access = access_by(flags);
     flags.tls = access && access->trust;
     flags.node = text_at(at(*member, "addresses"), "http");

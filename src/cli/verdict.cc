@@ -46,6 +46,12 @@ std::string remedy_for(const std::string& trouble) {
        "Check your applications' tokens: with a wrong one, a middleware lets requests through."},
       {"other_users", "Copy the same users file to every node."},
       {"no_users", "Restart it with the users file of the other nodes."},
+      {"cluster_key",
+       "Give every guest the file that `brigade keys guest FILE COPY` writes. Then rotate the "
+       "key."},
+      {"exposed_key",
+       "Rotate it: `brigade keys new --add FILE`, and when all have the new key, `brigade keys "
+       "prune FILE`. Write the guests' file again after each."},
       {"wrong_clock", "Repair NTP on that machine before half of the clocks are wrong."}};
   const auto known = remedies.find(trouble);
   return known != remedies.end() ? known->second : "Read its log.";

@@ -45,7 +45,7 @@ void GossipSocket::received(std::string_view datagram) {
   const std::string from = HostPort{unmapped(from_.address()).to_string(), from_.port()}.text();
   const secure::KeyRing& ring = *keys_->ring();
   if (ring.keys.empty()) {
-    receive_(from, datagram);
+    receive_(from, datagram, false);
     return;
   }
   secure::KeyId key;
@@ -63,11 +63,10 @@ void GossipSocket::received(std::string_view datagram) {
     return;
   }
   keys_->heard(from, key);
-  receive_(from, datagram);
+  receive_(from, datagram, ring.is_guest_key(key));
 }
 
-std::string_view GossipSocket::sealed(const std::string& to, std::string_view datagram) {
-  const secure::Key* const key = keys_->common(to);
+std::string_view GossipSocket::sealed(const secure::Key* key, std::string_view datagram) {
   if (key == nullptr) {
     return datagram;
   }
@@ -77,11 +76,11 @@ std::string_view GossipSocket::sealed(const std::string& to, std::string_view da
   return sealer_->seal(*key, datagram);
 }
 
-bool GossipSocket::send(const std::string& to, std::string_view datagram) {
+bool GossipSocket::send(const std::string& to, std::string_view datagram, bool to_guest) {
   const auto endpoint = endpoint_of(to);
   asio::error_code error = asio::error::host_not_found;
   if (endpoint && datagram.size() <= kMaxPlain) {
-    datagram = sealed(to, datagram);
+    datagram = sealed(keys_->common(to, to_guest), datagram);
     socket_.send_to(asio::buffer(datagram.data(), datagram.size()), *endpoint, 0, error);
   }
   if (error) {

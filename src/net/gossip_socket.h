@@ -30,8 +30,10 @@ class GossipSocket {
   // How long a name stands for an address before it is looked up again.
   static constexpr base::Duration kNameLife = base::seconds(10);
 
-  // `from`: "address:port", numeric. `datagram` is valid during the call.
-  using Receive = std::function<void(const std::string& from, std::string_view datagram)>;
+  // `from`: "address:port", numeric. `datagram` is valid during the call. `of_guest`: it came under
+  // a guest key.
+  using Receive =
+      std::function<void(const std::string& from, std::string_view datagram, bool of_guest)>;
 
   struct Counters {
     std::uint64_t out = 0;
@@ -47,14 +49,14 @@ class GossipSocket {
   GossipSocket(asio::ip::udp::socket socket, std::shared_ptr<PeerKeys> keys, Receive receive);
 
   // False if it was dropped here.
-  bool send(const std::string& to, std::string_view datagram);
+  bool send(const std::string& to, std::string_view datagram, bool to_guest = false);
 
   [[nodiscard]] const Counters& counters() const { return counters_; }
 
  private:
   void receive();
   void received(std::string_view datagram);
-  std::string_view sealed(const std::string& to, std::string_view datagram);
+  std::string_view sealed(const secure::Key* key, std::string_view datagram);
   std::optional<asio::ip::udp::endpoint> endpoint_of(const std::string& to);
 
   asio::ip::udp::socket socket_;

@@ -66,6 +66,11 @@ void InboundPeer::greeting(const Frame& frame) {
     close();  // it was removed meanwhile
     return;
   }
+  if (!hello->guest && !context_.self.guest &&
+      context_.keys->ring()->is_guest_key(stream_->key())) {
+    refuse({Refusal::kTurnedAway, "a node without --guest cannot use a guest key"});
+    return;
+  }
   if (const auto refused = judge(context_.self, *hello, base::NodeId())) {
     if (refused->code == Refusal::kSameNode) {
       context_.duplicate_id(refused->reason, DuplicateEvidence::kClaimed);
@@ -78,6 +83,9 @@ void InboundPeer::greeting(const Frame& frame) {
     return;
   }
   claim_ = hello;
+  if (hello->guest) {  // it is asked back before gossip knows its keys
+    context_.keys->heard(hello->advertised, stream_->key());
+  }
   if (hello->purpose == Purpose::kExchange) {
     go_on();
   } else {

@@ -155,7 +155,8 @@ void Mesh::check(const Handshake& claim, const std::string& address, base::Durat
                  std::function<void(const std::optional<Refused>&)> done) {
   std::string question(1, kWhoseConnection);
   base::append_le(question, claim.connection);
-  ask(address, std::move(question), patience,
+  ask(
+      address, std::move(question), patience,
       [this, claim, address, done = std::move(done)](const base::Result<Exchanged>& answer) {
         if (!answer) {
           done(Refused{Refusal::kOtherNode,
@@ -171,7 +172,8 @@ void Mesh::check(const Handshake& claim, const std::string& address, base::Durat
         } else {
           done(Refused{Refusal::kOtherNode, answer->answer});
         }
-      });
+      },
+      claim.guest ? SingleRequest::Asker::kOfGuest : SingleRequest::Asker::kMember);
 }
 
 // Why the connection that `requester` means is not one of this node's to it; empty if it is.
@@ -209,6 +211,9 @@ std::optional<Refused> Mesh::inbound_greeted(InboundPeer& inbound, const Handsha
   const auto peer = peers_.find(theirs.node);
   if (peer == peers_.end()) {
     return Refused{Refusal::kBusy, context_.self.name + " does not know " + theirs.name};
+  }
+  if (theirs.guest && !is_guest(theirs.node)) {
+    return Refused{Refusal::kTurnedAway, "a guest cannot have the id of a storage node"};
   }
   if (const InboundPeer* const duplicate = active_duplicate(theirs)) {
     return Refused{Refusal::kDoubled, duplicate_id(theirs, *duplicate->peer())};
@@ -257,7 +262,7 @@ void Mesh::inbound_closed(InboundPeer& inbound) {
   inbounds_.erase(entry);
 }
 
-void Mesh::know(base::NodeId peer, const std::string& address) {
+void Mesh::know(base::NodeId peer, const std::string& address, bool guest) {
   const auto [entry, inserted] = peers_.try_emplace(peer);
   if (!inserted) {
     entry->second.urgent->redirect(address);
@@ -266,7 +271,8 @@ void Mesh::know(base::NodeId peer, const std::string& address) {
     return;
   }
   const auto link = [&](Purpose lane) {
-    return std::make_shared<OutboundPeer>(context_, OutboundPeer::Target{peer, lane, address},
+    return std::make_shared<OutboundPeer>(context_,
+                                          OutboundPeer::Target{peer, lane, address, guest},
                                           static_cast<OutboundPeer::Owner&>(*this));
   };
   entry->second = {link(Purpose::kUrgent), link(Purpose::kBulk), link(Purpose::kControl)};
@@ -340,6 +346,11 @@ bool Mesh::send(base::NodeId peer, std::string frame, Lane lane) {
 bool Mesh::is_connected(base::NodeId peer) const {
   const auto entry = peers_.find(peer);
   return entry != peers_.end() && entry->second.urgent->is_up();
+}
+
+bool Mesh::is_guest(base::NodeId peer) const {
+  const auto entry = peers_.find(peer);
+  return entry != peers_.end() && entry->second.urgent->target().guest;
 }
 
 void Mesh::ask(const std::string& address, std::string question, base::Duration patience,

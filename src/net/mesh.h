@@ -85,7 +85,7 @@ class Mesh final : private OutboundPeer::Owner, private InboundPeer::Owner {
   void need_version(std::uint16_t version);
 
   // Keeps a connection to this peer from now on; again with another address: it moved.
-  void know(base::NodeId peer, const std::string& address);
+  void know(base::NodeId peer, const std::string& address, bool guest = false);
   // The keys of this node or of others are not what they were: connections change to the newest
   // that both ends have, and those under one that is gone end.
   void keys_changed();
@@ -106,6 +106,8 @@ class Mesh final : private OutboundPeer::Owner, private InboundPeer::Owner {
              std::function<void(const std::optional<Refused>&)> done);
 
   [[nodiscard]] bool is_connected(base::NodeId peer) const;
+  // As know() was told. Only such a peer can have a lane under a guest key.
+  [[nodiscard]] bool is_guest(base::NodeId peer) const;
   // Lanes in the clear, to and from others.
   [[nodiscard]] std::size_t plain_connections() const;
   // The key of the connection to this peer; zero: it is in the clear. Nothing: there is none.

@@ -76,13 +76,13 @@ struct MeshContext {
   secure::HandshakeQueue handshakes;
   std::function<void(const Handshake&)> called_by_other_cluster = [](const Handshake&) {};
 
-  // What a refusal says of this node itself.
-  void heed(const Refused& refused) const {
+  // What a refusal says of this node itself. No guest may make it doubt its id.
+  void heed(const Refused& refused, bool of_guest) const {
     if (refused.code >= Refusal::kNoKeys || refused.code == Refusal::kProtocol ||
         (refused.code == Refusal::kCluster && self.cluster)) {
       distrusted(refused.reason);
     }
-    if (refused.code == Refusal::kSameNode || refused.code == Refusal::kDoubled) {
+    if (!of_guest && (refused.code == Refusal::kSameNode || refused.code == Refusal::kDoubled)) {
       duplicate_id(refused.reason, refused.code == Refusal::kSameNode
                                        ? DuplicateEvidence::kMet
                                        : DuplicateEvidence::kReported);

@@ -23,7 +23,7 @@ void OutboundPeer::open() {
   }
   dialled_ = std::chrono::steady_clock::now();
   dial_ = std::make_shared<PeerConnector>(context_);
-  dial_->begin(target_.address, context_.limits.dial_patience,
+  dial_->begin(target_.address, target_.guest, context_.limits.dial_patience,
                [this](base::Result<PeerSocket> result) {
                  const auto keep = shared_from_this();
                  dial_.reset();
@@ -53,7 +53,7 @@ void OutboundPeer::on_frame(const Frame& frame) {
     stream_->close();
     down(refused ? "refused: " + refused->reason : "refused");
     if (refused) {
-      context_.heed(*refused);
+      context_.heed(*refused, target_.guest);
     }
     return;
   }
@@ -70,7 +70,7 @@ void OutboundPeer::on_frame(const Frame& frame) {
     stream_->send(FrameKind::kRefusal, encode(*refused));
     stream_->finish();
     down(refused->reason);
-    context_.heed(*refused);
+    context_.heed(*refused, target_.guest);
     return;
   }
   greeted();
@@ -169,7 +169,7 @@ void OutboundPeer::hurry() {
 }
 
 void OutboundPeer::keys_changed() {
-  if (up_ && key() != context_.keys->common_id(target_.address)) {
+  if (up_ && key() != context_.keys->common_id(target_.address, target_.guest)) {
     stream_->finish();
     down("connects anew: the newest common key is another one now");
     hurry();

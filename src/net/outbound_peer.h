@@ -37,6 +37,7 @@ class OutboundPeer final : public FrameStream::Listener,
     base::NodeId peer;
     Purpose lane = Purpose::kUrgent;
     std::string address;
+    bool guest = false;
   };
 
   OutboundPeer(MeshContext& context, Target target, Owner& owner);

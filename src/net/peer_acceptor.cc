@@ -99,7 +99,8 @@ Refused PeerAcceptor::refusal() const {
   if (ring.find(*offered) == nullptr) {
     return {Refusal::kOtherKeys, offers + ", which " + self + " does not have (it has " +
                                      secure::text(ring.ids()) +
-                                     "): give both the same --keys file"};
+                                     "): give both the same --keys file, or a guest the one that "
+                                     "`brigade keys guest` writes from it"};
   }
   return {Refusal::kMalformed, offers + " without having its secret"};
 }

@@ -9,11 +9,12 @@ using secure::TlsSession;
 
 PeerConnector::PeerConnector(MeshContext& context) : context_(context), timer_(context.io) {}
 
-void PeerConnector::begin(const std::string& address, base::Duration patience, Done done) {
+void PeerConnector::begin(const std::string& address, bool to_guest, base::Duration patience,
+                          Done done) {
   address_ = address;
   done_ = std::move(done);
   ends_ = std::chrono::steady_clock::now() + patience;
-  offers_ = context_.keys->offers(address);
+  offers_ = context_.keys->offers(address, to_guest);
   dial();
 }
 

@@ -32,7 +32,7 @@ class PeerConnector : public std::enable_shared_from_this<PeerConnector> {
   explicit PeerConnector(MeshContext& context);
 
   // Gives up after `patience`.
-  void begin(const std::string& address, base::Duration patience, Done done);
+  void begin(const std::string& address, bool to_guest, base::Duration patience, Done done);
   void cancel();
 
  private:

@@ -21,7 +21,7 @@ void SingleRequest::begin(const std::string& address, base::Duration patience) {
   address_ = address;
   patience_ = patience;
   dial_ = std::make_shared<PeerConnector>(context_);
-  dial_->begin(address, std::min(patience, context_.limits.dial_patience),
+  dial_->begin(address, asks_guest(), std::min(patience, context_.limits.dial_patience),
                [this](base::Result<PeerSocket> result) {
                  const auto keep = shared_from_this();
                  dial_.reset();
@@ -61,7 +61,7 @@ void SingleRequest::on_frame(const Frame& frame) {
     ++context_.counters.refused_there;
     fail(refused ? "refused: " + refused->reason : "refused");
     if (refused) {
-      context_.heed(*refused);
+      context_.heed(*refused, asks_guest());
     }
   } else if (frame.kind == FrameKind::kHello && !peer_) {
     peer_ = decode_hello(frame.payload);
@@ -72,7 +72,7 @@ void SingleRequest::on_frame(const Frame& frame) {
       stream_->send(FrameKind::kRefusal, encode(*refused));
       stream_->finish();
       fail(refused->reason);
-      context_.heed(*refused);
+      context_.heed(*refused, asks_guest());
     } else {
       stream_->allow(kMaxFrameBytes);
     }

@@ -23,8 +23,11 @@ class SingleRequest final : public FrameStream::Listener,
  public:
   using Done = std::function<void(base::Result<Exchanged>)>;
 
-  // A stranger names no cluster, so a member of any cluster answers it.
-  enum class Asker : std::uint8_t { kMember, kStranger };
+  enum class Asker : std::uint8_t {
+    kMember,
+    kOfGuest,  // a member that asks a guest
+    kStranger  // names no cluster, so a member of any cluster answers it
+  };
 
   // `done` is called once, never from within begin(); not at all if the exchange is destroyed.
   SingleRequest(MeshContext& context, std::string question, Asker asker, Done done);
@@ -45,6 +48,7 @@ class SingleRequest final : public FrameStream::Listener,
  private:
   void greet(PeerSocket socket);
   [[nodiscard]] Handshake hello() const;
+  [[nodiscard]] bool asks_guest() const { return asker_ == Asker::kOfGuest; }
   void end(base::Result<Exchanged> result);
   void fail(const std::string& reason);
   // Of one that has not greeted as a peer does.

@@ -546,9 +546,9 @@ TEST_SUITE("e2e/sockets") {
     REQUIRE(two);
     std::vector<std::pair<std::string, std::string>> got;
     GossipSocket a(std::move(one->udp), std::make_shared<PeerKeys>(),
-                   [](const std::string&, std::string_view) {});
+                   [](const std::string&, std::string_view, bool) {});
     GossipSocket b(std::move(two->udp), std::make_shared<PeerKeys>(),
-                   [&](const std::string& from, std::string_view datagram) {
+                   [&](const std::string& from, std::string_view datagram, bool) {
                      got.emplace_back(from, datagram);
                    });
     CHECK(a.send(two->bound.text(), "ping"));

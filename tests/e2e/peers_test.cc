@@ -37,9 +37,9 @@ struct Member final : app::PeerInbox {
   }
   void received(base::NodeId /*from*/, const node::PeerMessage& /*message*/) override {}
   void received(const gossip::BootstrapMessage& /*message*/) override {}
-  void received(const std::string& /*from*/, gossip::Datagram /*datagram*/) override {}
+  void received(gossip::DatagramReceived /*datagram*/) override {}
   void reached(base::NodeId /*peer*/) override {}
-  void requested(gossip::StreamMessage /*message*/, net::Answer /*answer*/) override {}
+  void requested(gossip::StreamRequested /*request*/, net::Answer /*answer*/) override {}
   void duplicate_id(const std::string& /*problem*/, net::DuplicateEvidence /*evidence*/) override {}
   std::optional<gossip::InitialCluster> initial_cluster() override { return std::nullopt; }
 

@@ -207,10 +207,10 @@ TEST_SUITE("e2e/sealed") {
     REQUIRE(two);
     const auto keys = std::make_shared<PeerKeys>(KeyRing{.keys = {kNew}});
     std::vector<std::string> got;
-    GossipSocket a(std::move(one->udp), keys, [](const std::string&, std::string_view) {});
-    GossipSocket b(std::move(two->udp), keys, [&](const std::string&, std::string_view datagram) {
-      got.emplace_back(datagram);
-    });
+    GossipSocket a(std::move(one->udp), keys, [](const std::string&, std::string_view, bool) {});
+    GossipSocket b(
+        std::move(two->udp), keys,
+        [&](const std::string&, std::string_view datagram, bool) { got.emplace_back(datagram); });
     const std::string longest(GossipSocket::kMaxPlain, 'x');
     CHECK(a.send(two->bound.text(), longest));
     REQUIRE(run_until(io, [&] { return got.size() == 1; }));

@@ -61,10 +61,10 @@ def test_guests_decide_everything_store_nothing_and_are_not_missed() -> None:
             assert Redis(guest.redis).ask("CL.THROTTLE", "ann", "99", "100", "1", lines=5)[0] == b"*5\r\n"
             call(guest, guest.name)
             assert not Path(guest.log).with_suffix("").exists()
-        guests[0].cli("limit", "apply", "-", stdin="limits: [{name: new, rate: 5/s, burst: 5}]")
+        hosts[0].cli("limit", "apply", "-", stdin="limits: [{name: new, rate: 5/s, burst: 5}]")
         hosts[0].cli("override", "set", "site", "--node", "g3", "--no-lend", "--reason", "test")
         assert guests[0].end() == 0
-        guests[1].cli("leave", "g1", "--yes")
+        guests[1].cli("leave", "--yes")
         assert guests[1].process.wait(ENDS_WITHIN) == 0
         for guest in guests[2:]:
             guest.end(signal.SIGKILL)
@@ -78,6 +78,7 @@ def test_guests_decide_everything_store_nothing_and_are_not_missed() -> None:
         (old_id,) = re.findall(r"\b[0-9a-f]{12}\b", hosts[0].cli("override", "list"))
         hosts[0].cli("override", "clear", "site", "--node", old_id)
         assert decided(guests[3], {"limit": "calls", "key": "ann", "cost": 0})[2]["remaining"] == 996
+        assert not any("only a storage node" in log_of(host) for host in hosts)
 
 
 def test_guests_come_back_after_a_pause_and_after_restarts_of_the_cluster() -> None:
@@ -103,7 +104,8 @@ def test_requests_without_a_decision_are_not_counted_as_refused() -> None:
         assert Redis(guest.redis).ask("CL.THROTTLE", "ann", "10", "10", "1", lines=5)[0].startswith((b"-UNAVAILABLE", b"-UNCERTAIN"))
         host.start()
         until(lambda: Redis(guest.redis).ask("CL.THROTTLE", "ann", "10", "10", "1", "0", lines=5)[0].startswith(b"*"), "it decides again")
-        status = guest.get("/v1/status")
+        until(lambda: states(host, "guest") == ["alive"], "the guest is known again")
+        status = host.get("/v1/status")
         refused = {limit["name"]: sum(one["refused_total"] for one in limit["buckets"]) for limit in (*status["limits"], status["throttle"])}
         assert (refused["site"], refused["cl.throttle"]) == (0, 0)
 
@@ -123,9 +125,9 @@ def test_guests_join_a_restored_cluster_with_nothing_of_the_old_one(tmp_path: Pa
         call(guests[0], "saved")
         host.cli("backup", backup)
         call(guests[0], "lost")
-        guests[0].cli("limit", "apply", "-", stdin="limits: [{name: later, rate: 1000/s}]")
+        host.cli("limit", "apply", "-", stdin="limits: [{name: later, rate: 1000/s}]")
         assert decided(guests[0], {"limit": "jobs", "key": "ann"})[0] == 200
-        old_ids = {guest.get("/v1/status")["node"]["id"] for guest in guests}
+        old_ids = {member["id"] for member in host.get("/v1/members")["members"]}
         found_anew(host)
         host.await_ready()
         host.cli("restore", "--replace", backup)
@@ -167,19 +169,19 @@ def test_a_guest_stays_out_of_a_strangers_cluster(tmp_path: Path, differs: str) 
     keys = [str(tmp_path / name) for name in ("ours", "theirs")]
     for file in keys:
         subprocess.run([BRIGADE, "keys", "new", file], check=True, capture_output=True)
+    subprocess.run([BRIGADE, "keys", "guest", keys[0], guest_keys := str(tmp_path / "guest.keys")], check=True, capture_output=True)
     ports = free_ports(3)
     host = Node(tmp_path, "n1", f"{HOST}:{ports[0]}", ports, "--shards", "1")
     plain = host.command
     host.command = [*plain, "--keys", keys[0]]
-    with running([host]), running([beside([host], "guest", "--guest", "--keys", keys[0], "--log-level", "debug")]) as (guest,):
-        own_id = guest.get("/v1/status")["node"]["id"]
+    with running([host]), running([beside([host], "guest", "--guest", "--keys", guest_keys, "--log-level", "debug")]) as (guest,):
         host.command = plain
         found_anew(host, *(("--keys", keys[0], "--cluster", "other") if differs == "name" else ("--keys", keys[1])))
         host.await_ready()
-        until(lambda: states(guest, "n1") == ["dead"], "its host is missed")
+        until(lambda: "member n1 is dead" in log_of(guest), "its host is missed")
         guest.log_start = Path(guest.log).stat().st_size
         until(lambda: log_of(guest).count(f"{HOST}:{ports[0]}: ") >= 4, "it has asked its seed again and again")
-        assert guest.get("/v1/status")["node"]["id"] == own_id
+        assert "starts anew" not in Path(guest.log).read_text()
         assert states(host, "guest") == []
         found_anew(host, "--keys", keys[0])
         host.await_ready()
@@ -192,7 +194,7 @@ def test_a_guest_waits_until_its_namesake_has_gone(tmp_path: Path) -> None:
         running([beside([host], "twin", "--guest")]) as (first,),
         started(Node(tmp_path, "twin", f"{HOST}:{host.ports['peer']}", free_ports(3), "--guest")) as second,
     ):
-        until(lambda: not second.ready() and "a live member has the name twin" in log_of(second), "it says why it waits")
+        until(lambda: not second.ready() and "another member has the name twin" in log_of(second), "it says why it waits")
         assert states(host, "twin") == ["alive"]
         call(first, "first")
         first.end(signal.SIGKILL)

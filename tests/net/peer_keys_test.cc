@@ -24,6 +24,25 @@ KeyRing both(bool allow_plain = false) {
 
 }  // namespace
 
+TEST_CASE("a storage node uses guest keys towards guests alone") {
+  const secure::Key old_guest = secure::guest_key_of(kOld);
+  KeyRing ring = both();
+  ring.derived = {secure::guest_key_of(kNew), old_guest};
+  PeerKeys host(ring);
+  host.heard(kThere, old_guest.id);
+  CHECK(host.common_id(kThere, true) == old_guest.id);
+  CHECK(host.offers(kThere) == std::vector{kNew, kOld});
+  host.learn(kThere, {kOld.id});
+  CHECK(host.common_id(kThere, true) == kOld.id);  // a guest with the file of 0.4.0
+  host.heard(kThere, old_guest.id);
+  CHECK(host.common_id(kThere, true) == old_guest.id);
+  CHECK(host.common_id(kThere) == kOld.id);
+
+  PeerKeys guest({.keys = ring.derived}, true);
+  guest.learn(kThere, {kOld.id});
+  CHECK(guest.common_id(kThere) == old_guest.id);
+}
+
 TEST_CASE("nodes use the newest key that both have") {
   PeerKeys keys(both());
   CHECK(keys.common_id(kThere) == kNew.id);  // nobody said anything

@@ -156,6 +156,18 @@ bool allow_reset(const Exchange& exchange, const access::User& user, node::Reset
   return false;
 }
 
+// So does everybody at a guest.
+bool allow_reset_at_guest(const Exchange& exchange, node::ResetBucket& reset) {
+  const auto refusal = reset.by_client ? std::nullopt : exchange.service.refusal_of_guest();
+  const bucket::LimitSpec* const spec = exchange.decisions.declared_limit(reset.limit);
+  reset.by_client = reset.by_client || refusal;
+  if (refusal && (spec == nullptr || !spec->client_reset)) {
+    exchange.answer(error_response(403, "guest", *refusal));
+    return false;
+  }
+  return true;
+}
+
 void carry_out(const Exchange& exchange, ParsedCall call) {
   if (auto* response = std::get_if<HttpResponse>(&call)) {
     exchange.answer(std::move(*response));
@@ -172,6 +184,10 @@ void carry_out(const Exchange& exchange, ParsedCall call) {
         reset != nullptr && !allow_reset(exchange, *exchange.user, *reset)) {
       return;
     }
+  }
+  if (auto* const reset = std::get_if<node::ResetBucket>(&admin.request);
+      reset != nullptr && !allow_reset_at_guest(exchange, *reset)) {
+    return;
   }
   if (auto error = review_keys(admin, exchange.open_levels, exchange.decisions)) {
     exchange.answer(std::move(*error));

@@ -62,6 +62,13 @@ struct RouteEntry {
   access::Permission needs;
   std::variant<Serve, Parse, Route> handler;
   Input input = Input::kPlain;
+
+  // Decisions, health, metrics, and taking the guest itself out of service.
+  [[nodiscard]] bool is_for_guests() const {
+    using enum access::Permission;
+    return needs == kDecide || needs == kMetrics || needs == kAny || path == "/healthz" ||
+           path == "/readyz" || path == "/v1/drain" || path == "/v1/leave";
+  }
 };
 // The rows are beside their handlers, in http_session.cc and http_admin.cc.
 std::span<const RouteEntry> all_routes();

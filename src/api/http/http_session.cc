@@ -128,7 +128,9 @@ void HttpSession::handle(const HttpRequest& request, Answer answer) {
   const Routed& routed = std::get<Routed>(found);
   const RouteEntry& entry = *routed.entry;
   of_proxy_ = entry.input == RouteEntry::Input::kOfProxy;
-  if (auto refused = of_proxy_ ? std::nullopt : identify(request, entry.needs)) {
+  if (const auto why = entry.is_for_guests() ? std::nullopt : admin_.refusal_of_guest()) {
+    answer(error_response(403, "guest", *why));
+  } else if (auto refused = of_proxy_ ? std::nullopt : identify(request, entry.needs)) {
     answer(std::move(*refused));
   } else if (const auto* serve = std::get_if<RouteEntry::Serve>(&entry.handler)) {
     (*serve)({.session = *this, .routed = routed, .request = request, .answer = answer});

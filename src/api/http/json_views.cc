@@ -44,6 +44,8 @@ ordered_json member_json(const node::MemberView& member) {
   auto troubles = load_troubles(member.load);
   troubles.emplace_back("other_users", member.has_other_users);
   troubles.emplace_back("no_users", member.lacks_users);
+  troubles.emplace_back("cluster_key", member.needs_guest_key);
+  troubles.emplace_back("exposed_key", member.needs_new_key);
   for (const auto& [name, has] : troubles) {
     if (has) {
       out["troubles"].push_back(name);

@@ -14,7 +14,8 @@ std::string described(const secure::KeyRing& keys) {
 
 }  // namespace
 
-KeysFile::KeysFile(asio::io_context& io, const std::string& path) {
+KeysFile::KeysFile(asio::io_context& io, const std::string& path, bool of_guest)
+    : of_guest_(of_guest) {
   if (!path.empty()) {
     const WatchedFiles::File file{.flag = "--keys", .path = path};
     file_.emplace(io, std::vector{file},
@@ -42,6 +43,10 @@ base::Status KeysFile::take(const std::string& text, const std::string& name) {
   auto keys = secure::parse_keys(text, name);
   if (!keys) {
     return keys.error();
+  }
+  if (keys->is_for_guests() && !of_guest_) {
+    return base::Error{name +
+                       " is for guests: pass --guest, or the keys file of the storage nodes"};
   }
   if (*keys != keys_) {
     keys_ = std::move(keys).value();

@@ -18,7 +18,7 @@ class KeysFile {
  public:
   // `path` empty: BRIGADE_KEYS holds what would be in the file, if it is set. Requires: `io`
   // outlives this, and this outlives its handlers.
-  KeysFile(asio::io_context& io, const std::string& path);
+  KeysFile(asio::io_context& io, const std::string& path, bool of_guest = false);
 
   // At the start, where a bad file is an error. Without file and variable: no keys.
   base::Status open();
@@ -35,6 +35,7 @@ class KeysFile {
   base::Status take(const std::string& text, const std::string& name);
 
   std::function<void(const secure::KeyRing&)> changed_;
+  bool of_guest_;
   secure::KeyRing keys_;
   std::optional<WatchedFiles> file_;
 };

@@ -70,13 +70,13 @@ void Membership::join(std::vector<std::string> seeds) {
   step(gossip::Join{std::move(seeds)});
 }
 
-void Membership::received(const std::string& from, gossip::Datagram datagram) {
-  step(gossip::DatagramReceived{.from = from, .datagram = std::move(datagram)});
+void Membership::received(gossip::DatagramReceived datagram) {
+  step(std::move(datagram));
 }
 
-void Membership::requested(gossip::StreamMessage message, net::Answer answer) {
+void Membership::requested(gossip::StreamRequested request, net::Answer answer) {
   answer_ = std::move(answer);
-  step(gossip::StreamRequested{.token = gossip::RequestToken(1), .message = std::move(message)});
+  step(std::move(request));
   answer_ = nullptr;
 }
 
@@ -102,17 +102,22 @@ void Membership::describe(base::Bytes meta) {
 }
 
 std::vector<api::KeyHolder> Membership::key_holders() const {
+  // A guest key goes by the id of its cluster key.
+  const auto name_of = [&](secure::KeyId id) {
+    const secure::Key* const key = deps_.peers.keys().find(id);
+    return secure::text(key != nullptr && key->of ? key->of : id);
+  };
   std::vector<api::KeyHolder> all;
   for (const gossip::Member& member : core_.members()) {
     api::KeyHolder holder{.name = member.name, .state = to_text(member.state)};
     if (const auto meta = wire::decode_meta(member.meta.view())) {
       for (const secure::KeyId key : keys_of(*meta)) {
-        holder.keys.push_back(secure::text(key));
+        holder.keys.push_back(name_of(key));
       }
       holder.accepts_plain = meta->accepts_plain;
     }
     if (const auto key = deps_.peers.key_of(member.id)) {
-      holder.connection = *key ? secure::text(*key) : "plain";
+      holder.connection = *key ? name_of(*key) : "plain";
     }
     all.push_back(std::move(holder));
   }
@@ -144,7 +149,7 @@ void Membership::wake() {
 
 void Membership::ask(const gossip::SendStream& send) {
   deps_.peers.ask(
-      send.address, send.message, gossip::Config().stream_timeout,
+      send, gossip::Config().stream_timeout,
       [this, alive = std::weak_ptr<int>(alive_),
        exchange = send.exchange](std::optional<gossip::StreamMessage> answer) {
         if (alive.expired()) {
@@ -178,11 +183,18 @@ void Membership::changed(const gossip::Member& member) {
     view.guest = meta->guest;
     keys = keys_of(*meta);
   }
+  view.has_cluster_key =
+      view.guest && std::ranges::any_of(keys, [&](secure::KeyId id) {
+        return deps_.peers.keys().find(id) != nullptr && !deps_.peers.keys().is_guest_key(id);
+      });
+  if (view.has_cluster_key) {
+    deps_.exposed(keys);
+  }
   // The dead stay known: whoever is only unreachable by UDP is dead to gossip, not to Raft.
   if (member.state == gossip::MemberState::kLeft) {
     deps_.peers.forget(member.id);
   } else {
-    deps_.peers.know(member.id, member.address, std::move(keys));
+    deps_.peers.know(member.id, member.address, std::move(keys), view.guest);
   }
   deps_.node.seen(view, deps_.clock.now());
   forget_replaced(view);
@@ -259,15 +271,16 @@ void Membership::on(const gossip::Conflict& conflict) {
 }
 
 void Membership::on(const gossip::JoinRefused& refusal) {
-  if (refusal.reason != gossip::RefusalReason::kNameTaken) {  // a node that waits tells that
-    spdlog::warn("{} refuses to synchronise: it belongs to another cluster, or to none yet",
-                 refusal.address);
+  // A node that waits tells of a taken name, and of seeds that are starting or stopping.
+  if (refusal.reason != gossip::RefusalReason::kNameTaken &&
+      refusal.reason != gossip::RefusalReason::kNotReady) {
+    spdlog::warn("{} refuses to synchronise: it belongs to another cluster", refusal.address);
   }
 }
 
 void Membership::perform(const gossip::Action& action) {
   if (const auto* send = std::get_if<gossip::SendDatagram>(&action)) {
-    deps_.peers.send(send->address, send->datagram);
+    deps_.peers.send(*send);
   } else if (const auto* stream = std::get_if<gossip::SendStream>(&action)) {
     ask(*stream);
   } else if (const auto* answer = std::get_if<gossip::AnswerStream>(&action)) {

@@ -32,6 +32,8 @@ class Membership {
     host::Clock& clock;
     std::function<void()> touch;
     std::function<void()> members_changed;
+    // A guest has these cluster keys.
+    std::function<void(const std::vector<secure::KeyId>&)> exposed;
     // The cluster will not have this node; a sentence for whoever started it.
     std::function<void(const std::string& problem)> refused;
   };
@@ -40,8 +42,8 @@ class Membership {
 
   // Seeds to sync with now, and whenever no live member is known behind them.
   void join(std::vector<std::string> seeds);
-  void received(const std::string& from, gossip::Datagram datagram);
-  void requested(gossip::StreamMessage message, net::Answer answer);
+  void received(gossip::DatagramReceived datagram);
+  void requested(gossip::StreamRequested request, net::Answer answer);
   void publish(const node::NodeDigest& digest);
   // Tells gossip of the members to which no connection stands. Call about once a second.
   void check_connections();

@@ -26,6 +26,7 @@ constexpr const char* kRejoins = "left.rejoins";
 constexpr const char* kAddresses = "members.addresses";  // one a line
 constexpr const char* kExpected = "members.expected";
 constexpr const char* kHeldSlots = "slots.held";
+constexpr const char* kExposedKeys = "keys.exposed";  // an id a line
 constexpr const char* kLimitsFile = "limits.file";
 constexpr std::uint64_t kOneOwnerBit = std::uint64_t{1} << 63U;  // of the settings
 
@@ -135,6 +136,12 @@ base::Result<NodeFacts> read_facts(const storage::StoredState& contents) {
       facts.names.emplace_back(name, base::NodeId(member));
     }
   }
+  if (const base::Bytes* keys = reading.find(kExposedKeys)) {
+    std::istringstream lines{std::string(keys->view())};
+    for (std::uint32_t key = 0; lines >> key;) {
+      facts.exposed_keys.emplace_back(key);
+    }
+  }
   if (const base::Bytes* held = reading.find(kHeldSlots)) {
     facts.held_slots = decode_held_slots(*held);
   }
@@ -189,6 +196,14 @@ std::vector<storage::IdentityWrite> voted(const gossip::BootstrapRecord& record)
 
 std::vector<storage::IdentityWrite> became_member(const gossip::InitialCluster& initial_cluster) {
   return {{.name = kInitialClusterRecord, .value = bytes_of(wire::encode(initial_cluster))}};
+}
+
+std::vector<storage::IdentityWrite> exposed(const std::vector<secure::KeyId>& keys) {
+  std::string lines;
+  for (const secure::KeyId key : keys) {
+    lines += std::to_string(key.value()) + '\n';
+  }
+  return {{.name = kExposedKeys, .value = bytes_of(lines)}};
 }
 
 std::vector<storage::IdentityWrite> left_for_good() {

@@ -14,6 +14,7 @@
 #include "base/result.h"
 #include "gossip/bootstrap.h"
 #include "node/types/messages.h"
+#include "secure/key_ring.h"
 #include "storage/commit_batch.h"
 
 namespace brigade::app {
@@ -42,6 +43,7 @@ struct NodeFacts {
   std::optional<node::SlotsReport> held_slots;  // of the last process, if it stopped cleanly
   std::optional<std::string> limits_file;       // the text of --limits that was last applied
   MemberNames names;                            // of other members
+  std::vector<secure::KeyId> exposed_keys;      // cluster keys that guests have had
 };
 
 // An error names the fact that makes no sense: the directory is damaged or of another version.
@@ -62,6 +64,7 @@ std::vector<storage::IdentityWrite> applied_limits(std::string text);
 std::vector<storage::IdentityWrite> expects(std::uint64_t members);
 std::vector<storage::IdentityWrite> met(const std::vector<std::string>& addresses);
 std::vector<storage::IdentityWrite> met(const MemberNames& names);
+std::vector<storage::IdentityWrite> exposed(const std::vector<secure::KeyId>& keys);
 // Returns whether that is news. Beyond a bound, the oldest name goes.
 bool learn_name(MemberNames& names, const std::string& name, base::NodeId id);
 

@@ -7,6 +7,8 @@
 
 #include "app/log_warning.h"
 #include "base/hex.h"
+#include "base/overloaded.h"
+#include "node/cluster/guest_gate.h"
 #include "node/types/replica_id.h"
 #include "wire/bootstrap_codec.h"
 #include "wire/gossip_codec.h"
@@ -44,6 +46,10 @@ bool is_heartbeat_or_vote(const raft::Body& body) {
          std::holds_alternative<raft::VoteReply>(body);
 }
 
+net::SingleRequest::Asker asker_of(bool guest) {
+  return guest ? net::SingleRequest::Asker::kOfGuest : net::SingleRequest::Asker::kMember;
+}
+
 std::string question(char kind, const std::string& bytes) {
   return std::string(1, kind) + bytes;
 }
@@ -59,11 +65,14 @@ Peers::Peers(asio::io_context& io, net::PeerSockets sockets, const net::MeshOpti
              PeerInbox& inbox)
     : inbox_(inbox),
       name_(options.self.name),
+      is_guest_(options.self.guest),
       keys_(options.keys),
       resolver_(asio::use_service<net::Resolver>(io)),
       mesh_(io, options, *this),
       gossip_(std::move(sockets.udp), options.keys,
-              [this](const std::string& from, std::string_view bytes) { datagram(from, bytes); }) {
+              [this](const std::string& from, std::string_view bytes, bool of_guest) {
+                datagram(from, bytes, of_guest);
+              }) {
   resolver_.configure({.changed = [this](const std::string& host, const std::string& problem) {
     if (problem.empty()) {
       log_info({"DNS resolves ", host, " now"});
@@ -80,9 +89,10 @@ Peers::~Peers() {
 
 // ---- keys ----
 
-void Peers::know(base::NodeId peer, const std::string& address, std::vector<secure::KeyId> keys) {
+void Peers::know(base::NodeId peer, const std::string& address, std::vector<secure::KeyId> keys,
+                 bool guest) {
   const bool news = keys_->learn(address, std::move(keys));
-  mesh_.know(peer, address);
+  mesh_.know(peer, address, guest);
   if (news) {
     mesh_.keys_changed();
   }
@@ -146,31 +156,33 @@ base::Duration Peers::stretched(base::Duration patience) {
 void Peers::send(const std::string& address, const gossip::BootstrapMessage& message,
                  net::SingleRequest::Done done) {
   mesh_.ask(address, question(kBootstrap, wire::encode(message)), stretched(kBootstrapPatience),
-            std::move(done));
+            std::move(done), asker_of(address == asking_guest_));
 }
 
-void Peers::send(const std::string& address, const gossip::Datagram& datagram) {
-  gossip_.send(address, wire::encode(datagram, wire::Packing::kPacked));
+void Peers::send(const gossip::SendDatagram& send) {
+  gossip_.send(send.address, wire::encode(send.datagram, wire::Packing::kPacked), send.to_guest);
 }
 
-void Peers::ask(const std::string& address, const gossip::StreamMessage& message,
-                base::Duration patience,
+void Peers::ask(const gossip::SendStream& send, base::Duration patience,
                 std::function<void(std::optional<gossip::StreamMessage>)> done) {
-  mesh_.ask(address, question(kGossip, wire::encode(message)), patience,
-            [this, address, done = std::move(done)](const base::Result<net::Exchanged>& answer) {
-              if (!answer) {
-                log_debug({address, ": ", answer.error().message});
-                done(std::nullopt);
-                return;
-              }
-              auto reply = wire::decode_stream(answer->answer);
-              if (!reply || reply->from != answer->peer.node) {
-                ++counters_.malformed;
-                done(std::nullopt);
-                return;
-              }
-              done(std::move(reply).value());
-            });
+  mesh_.ask(
+      send.address, question(kGossip, wire::encode(send.message)), patience,
+      [this, address = send.address,
+       done = std::move(done)](const base::Result<net::Exchanged>& answer) {
+        if (!answer) {
+          log_debug({address, ": ", answer.error().message});
+          done(std::nullopt);
+          return;
+        }
+        auto reply = wire::decode_stream(answer->answer);
+        if (!reply || reply->from != answer->peer.node) {
+          ++counters_.malformed;
+          done(std::nullopt);
+          return;
+        }
+        done(std::move(reply).value());
+      },
+      asker_of(send.to_guest));
 }
 
 void Peers::ask_initial_cluster(const std::string& address,
@@ -194,10 +206,18 @@ void Peers::ask_initial_cluster(const std::string& address,
 // ---- what arrives ----
 
 void Peers::received(base::NodeId from, std::string_view frame) {
-  const auto decoded = wire::decode_frame(frame);
+  auto decoded = wire::decode_frame(frame);
   if (!decoded) {
     ++counters_.malformed;
     log_debug({"a frame of ", base::text(from), ": ", decoded.error().message});
+    return;
+  }
+  const base::Overloaded admit{[](const wire::ShardMessage&) { return false; },
+                               [](node::PeerMessage& one) { return node::admit_from_guest(one); },
+                               [](node::RelayMessage& one) { return node::admit_from_guest(one); }};
+  if (!is_guest_ && mesh_.is_guest(from) && !std::visit(admit, *decoded)) {
+    ++counters_.malformed;
+    distrusted("the guest " + base::text(from) + " has sent what only a storage node may send");
     return;
   }
   if (const auto* message = std::get_if<node::PeerMessage>(&*decoded)) {
@@ -216,38 +236,51 @@ void Peers::received(base::NodeId from, std::string_view frame) {
   inbox_.received(shard, message);
 }
 
-void Peers::datagram(const std::string& from, std::string_view bytes) {
+void Peers::datagram(const std::string& from, std::string_view bytes, bool of_guest) {
   auto decoded = wire::decode_datagram(bytes);
   if (!decoded) {
     ++counters_.malformed;
     return;
   }
-  inbox_.received(from, std::move(decoded).value());
+  inbox_.received(gossip::DatagramReceived{
+      .from = from, .datagram = std::move(decoded).value(), .of_guest = of_guest});
+}
+
+// One word of a seed can end a start: it must be the seed's.
+void Peers::asked_to_found(const net::Handshake& from, gossip::BootstrapMessage message,
+                           net::Answer answer) {
+  const std::string address = message.from.address;
+  mesh_.check(from, address, stretched(kCheckPatience),
+              [this, of_guest = from.guest, message = std::move(message),
+               answer = std::move(answer)](const std::optional<net::Refused>& refused) {
+                answer({});
+                if (refused) {
+                  log_debug({"founding: ", refused->reason});
+                  return;
+                }
+                asking_guest_ = of_guest ? message.from.address : "";
+                inbox_.received(message);
+                asking_guest_.clear();
+              });
 }
 
 void Peers::asked(const net::Handshake& from, std::string_view question, net::Answer answer) {
   const char kind = question.empty() ? '\0' : question.front();
   if (kind == kBootstrap) {
-    const auto message = wire::decode_bootstrap(aligned(question));
-    if (message && message->from.id == from.node && gossip::well_formed(*message)) {
-      // One word of a seed can end a start: it must be the seed's.
-      mesh_.check(from, message->from.address, stretched(kCheckPatience),
-                  [this, message = *message,
-                   answer = std::move(answer)](const std::optional<net::Refused>& refused) {
-                    answer({});
-                    if (refused) {
-                      log_debug({"founding: ", refused->reason});
-                    } else {
-                      inbox_.received(message);
-                    }
-                  });
-      return;
+    auto message = wire::decode_bootstrap(aligned(question));
+    if (message && message->from.id == from.node && gossip::well_formed(*message) &&
+        (is_guest_ || !from.guest ||
+         std::holds_alternative<gossip::IdentityRequest>(message->body))) {
+      return asked_to_found(from, std::move(message).value(), std::move(answer));
     }
     answer({});
   } else if (kind == kGossip) {
     auto message = wire::decode_stream(aligned(question));
     if (message && message->from == from.node) {
-      inbox_.requested(std::move(message).value(), std::move(answer));
+      inbox_.requested({.token = gossip::RequestToken(1),
+                        .message = std::move(message).value(),
+                        .of_guest = from.guest},
+                       std::move(answer));
       return;
     }
   } else if (kind == kInitialCluster) {

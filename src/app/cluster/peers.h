@@ -2,7 +2,7 @@
 // leaves, decodes and checks what arrives, and counts what made no sense.
 //
 // Threads: single-threaded (the io_context's). Trust: a peer's bytes are dropped unless they decode
-// and come from whom they say.
+// and come from whom they say. A storage node takes from a guest only what guest_gate.h lists.
 #pragma once
 
 #include <chrono>
@@ -16,8 +16,8 @@
 
 #include <asio/io_context.hpp>
 
+#include "gossip/actions.h"
 #include "gossip/bootstrap_messages.h"
-#include "gossip/messages.h"
 #include "net/gossip_socket.h"
 #include "net/mesh.h"
 #include "net/peer_sockets.h"
@@ -38,10 +38,10 @@ class PeerInbox {
   virtual void received(base::ShardId shard, const raft::Message& message) = 0;
   virtual void relayed(base::NodeId /*from*/, const node::RelayMessage& /*message*/) {}
   virtual void received(const gossip::BootstrapMessage& message) = 0;
-  virtual void received(const std::string& from, gossip::Datagram datagram) = 0;
+  virtual void received(gossip::DatagramReceived datagram) = 0;
   virtual void reached(base::NodeId peer) = 0;  // what is sent to it arrives from now on
   // `answer` takes an encoded StreamMessage (Peers::text) once, now or never.
-  virtual void requested(gossip::StreamMessage message, net::Answer answer) = 0;
+  virtual void requested(gossip::StreamRequested request, net::Answer answer) = 0;
   // Another process has this node's id (net::MeshEvents::duplicate_id).
   virtual void duplicate_id(const std::string& problem, net::DuplicateEvidence evidence) = 0;
   // A host of another cluster takes this address for one of its own.
@@ -69,7 +69,8 @@ class Peers final : private net::MeshEvents {
   // This node is a member of this cluster from now on.
   void join(base::ClusterId cluster) { mesh_.join_cluster(cluster); }
   // `keys`: of this member's keys file, as it says.
-  void know(base::NodeId peer, const std::string& address, std::vector<secure::KeyId> keys);
+  void know(base::NodeId peer, const std::string& address, std::vector<secure::KeyId> keys,
+            bool guest = false);
   void forget(base::NodeId peer) { mesh_.forget(peer); }
   void forget_keys_at(const std::string& address) { keys_->forget(address); }
   [[nodiscard]] bool is_connected(base::NodeId peer) const { return mesh_.is_connected(peer); }
@@ -94,11 +95,11 @@ class Peers final : private net::MeshEvents {
   // `done` hears whether it arrived, and at whom.
   void send(const std::string& address, const gossip::BootstrapMessage& message,
             net::SingleRequest::Done done);
-  void send(const std::string& address, const gossip::Datagram& datagram);
+  void send(const gossip::SendDatagram& send);
 
   // `done` gets the answer, or nothing when there was none or it made no sense.
-  void ask(const std::string& address, const gossip::StreamMessage& message,
-           base::Duration patience, std::function<void(std::optional<gossip::StreamMessage>)> done);
+  void ask(const gossip::SendStream& send, base::Duration patience,
+           std::function<void(std::optional<gossip::StreamMessage>)> done);
   // Of whatever cluster is there.
   void ask_initial_cluster(const std::string& address,
                            std::function<void(base::Result<gossip::InitialCluster>)> done);
@@ -131,10 +132,14 @@ class Peers final : private net::MeshEvents {
   }
   // The longer founding takes, the longer each of its messages may.
   [[nodiscard]] base::Duration stretched(base::Duration patience);
-  void datagram(const std::string& from, std::string_view bytes);
+  void datagram(const std::string& from, std::string_view bytes, bool of_guest);
+  void asked_to_found(const net::Handshake& from, gossip::BootstrapMessage message,
+                      net::Answer answer);
 
   PeerInbox& inbox_;
   std::string name_;
+  bool is_guest_;
+  std::string asking_guest_;  // its address, while its bootstrap message is answered
   std::shared_ptr<net::PeerKeys> keys_;
   net::Resolver& resolver_;
   std::set<std::string> told_;  // reasons of distrusted(), in the log since told_since_

@@ -56,6 +56,7 @@ EnvoyPort::EnvoyPort(asio::io_context& io, api::DecisionService& decisions,
                      api::AdminService& admin, EnvoyOptions options)
     : decisions_(decisions),
       admin_(admin),
+      is_guest_(admin.refusal_of_guest().has_value()),
       options_(std::move(options)),
       service_(decisions, answer_options_of(options_),
                [this] {
@@ -207,6 +208,15 @@ void EnvoyPort::declare() {
     declared(wanted_, node::Done{});
     return;
   }
+  if (is_guest_) {
+    const auto missing = std::ranges::find_if(specs, [&](const bucket::LimitSpec& spec) {
+      return decisions_.declared_limit(spec.name) == nullptr;
+    });
+    return missing == specs.end()
+               ? declared(wanted_, node::Done{})
+               : complain("a guest declares no limits, and the cluster lacks " + missing->name +
+                          ": give the storage nodes these rules too");
+  }
   declaring_ = true;
   admin_.admin(
       node::PutLimits{.limits = std::move(specs), .skips_refused = true}, source(),
@@ -229,7 +239,7 @@ void EnvoyPort::declared(const SharedRules& rules, const node::AdminReply& reply
   complaint_.clear();
   declares_all_ = false;
   std::erase_if(old_, [&](const auto& old) { return keeps(*rules, old.first); });
-  if (in_force_) {
+  if (in_force_ && !is_guest_) {
     for (const auto& limit : in_force_->limits()) {
       if (limit->spec && !keeps(*rules, limit->name)) {
         old_.emplace(limit->name, std::chrono::steady_clock::now() + kKeepOld);
@@ -241,7 +251,7 @@ void EnvoyPort::declared(const SharedRules& rules, const node::AdminReply& reply
   }
   service_.use(rules);
   loader_.discard(std::exchange(in_force_, rules));
-  if (!rules->limits().empty() && !std::exchange(knows_old_, true)) {
+  if (!is_guest_ && !rules->limits().empty() && !std::exchange(knows_old_, true)) {
     find_old();
   }
 }
@@ -259,7 +269,7 @@ void EnvoyPort::compare_limits(TimePoint now) {
         "has other rules",
         source(), found.to_warn_of.front(), found.to_warn_of.size());
   }
-  if (!found.to_declare.empty()) {
+  if (!is_guest_ && !found.to_declare.empty()) {
     spdlog::warn("{}: {} still differs from its rule and is declared again ({} in all)", source(),
                  found.to_declare.front().name, found.to_declare.size());
     admin_.admin(node::PutLimits{.limits = found.to_declare, .skips_refused = true}, source(),

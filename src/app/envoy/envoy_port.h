@@ -67,6 +67,7 @@ class EnvoyPort {
 
   api::DecisionService& decisions_;
   api::AdminService& admin_;
+  bool is_guest_;  // it waits until the storage nodes have declared the limits
   EnvoyOptions options_;
   envoy::RateLimitService service_;
   std::vector<std::unique_ptr<EnvoyServer>> servers_;

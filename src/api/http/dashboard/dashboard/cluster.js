@@ -99,6 +99,8 @@ function troublesMark(members) {
     wrong_tokens: '',
     other_users: ' has other users or tokens than its peers',
     no_users: ' has no --users: whoever reaches it may do everything',
+    cluster_key: ' is a guest, but its keys file controls the cluster',
+    exposed_key: ' accepts a cluster key that guests have had',
     wrong_clock: ` has a clock that is ${exact(Math.round(Math.abs(load.clock_offset_ms) / 1000))} s ` +
         (load.clock_offset_ms > 0 ? 'ahead' : 'behind'),
   }[trouble]));
