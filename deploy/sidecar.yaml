@@ -73,7 +73,7 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
           volumeMounts:
-            # Whoever reads the cluster key controls the cluster. Mount it in no other container.
+            # Its `keys` is the file of `brigade keys guest`.
             - {name: brigade-secrets, mountPath: /etc/brigade/secrets, readOnly: true}
       volumes:
         - name: brigade-secrets

@@ -1496,7 +1496,7 @@ components:
           schema: {$ref: "#/components/schemas/Error"}
     Forbidden:
       description: The user lacks a permission, or a web page could have sent the request.
-      x-codes: [forbidden, unknown_host, foreign_page]
+      x-codes: [forbidden, guest, unknown_host, foreign_page]
       content:
         application/json:
           schema: {$ref: "#/components/schemas/Error"}
@@ -2269,7 +2269,7 @@ components:
         votes: {type: integer, description: The number of shards in which the member is a voter.}
         version: {type: string, nullable: true, description: The version of its program.}
         cluster_version: {type: integer, description: The newest cluster version that its program supports.}
-        troubles: {type: array, items: {type: string}, description: "Any of `overloaded`, `slow_disk`, `slow_loop`, `slow_network`, `wrong_clock`, `undecided`, `unknown_limits`, `wrong_tokens`, `other_users` and `no_users`."}
+        troubles: {type: array, items: {type: string}, description: "Any of `overloaded`, `slow_disk`, `slow_loop`, `slow_network`, `wrong_clock`, `undecided`, `unknown_limits`, `wrong_tokens`, `other_users` and `no_users`, `cluster_key`, `exposed_key`."}
         unknown_limit: {type: string, description: "With `unknown_limits`, the latest such name. It is cut to 64 characters, and has `?` for those that no name may have."}
     Load:
       description: reference/monitoring.md explains each value.
