@@ -50,7 +50,8 @@ std::string gate_clause(const adapt::CeilingStatus& status) {
       *std::ranges::max_element(status.gates, {}, &adapt::GateStatus::wait);
   const double ms = std::round(1000 * adapt::to_seconds(gate.wait));
   const double refused = std::round(10 * gate.refused_rate) / 10;
-  return "requests wait " + rounded_text(ms) + " ms at the gate " + gate.name +
+  return "requests wait " + rounded_text(ms) + " ms at the gate" +
+         (gate.name == "gate" ? "" : " " + gate.name) +
          (refused > 0 ? ", and " + rounded_text(refused) + "/s wait too long" : "");
 }
 

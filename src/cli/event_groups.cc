@@ -22,7 +22,7 @@ bool changes_declaration(const json& event) {
   return text_at(event, "who") != "brigade" && !limit.empty() && !limit.contains(' ') &&
          text_at(event, "key").empty() && text_at(event, "member").empty() &&
          !text_at(event, "from").starts_with("pin ") && !to.starts_with("pin ") &&
-         !to.starts_with("reset") && !to.contains("(not confirmed");
+         !to.starts_with("reset") && !to.starts_with("plans set") && !to.contains("(not confirmed");
 }
 
 bool of_one_request(const json& newer, const json& older) {

@@ -1,6 +1,7 @@
 #include "cli/flags.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <cmath>
 #include <cstdio>
 #include <cstdlib>
@@ -118,7 +119,9 @@ int tell(const Outcome& outcome) {
   const std::string out = base::escaped_lines(outcome.out);
   const std::size_t written = std::fwrite(out.data(), 1, out.size(), stdout);
   if (std::fflush(stdout) != 0 || written < out.size()) {
-    std::fputs("brigade: the output cannot be written: it is not complete\n", stderr);
+    if (errno != EPIPE) {  // a reader such as `head` has had enough
+      std::fputs("brigade: the output cannot be written: it is not complete\n", stderr);
+    }
     return kFailed;
   }
   std::fputs(base::escaped_lines(outcome.err).c_str(), stderr);

@@ -106,7 +106,8 @@ std::string UsageListing::opening() const {
   }
   const json& window = at(head_, "window");
   return printable(text_at(head_, "limit")) +
-         (text_at(head_, "source") == "sketch" ? ", largest users from " : ", window from ") +
+         (text_at(head_, "source") == "sketch" ? ", estimates for the largest users from "
+                                               : ", window from ") +
          usage_minute(at(window, "begins_ms")) + " to " + usage_minute(at(window, "ends_ms")) +
          " UTC\n";
 }

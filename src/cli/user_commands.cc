@@ -95,9 +95,14 @@ int make_user(const NewUser& wanted) {
   if (auto status = replace_file(wanted.file, *after); !status) {
     return tell(failed(status.error().message));
   }
+  const auto earlier = api::read_users(*before, wanted.file);
+  const bool is_known = earlier && std::ranges::any_of(earlier->all(), [&](const auto& one) {
+                          return one->name == user.name;
+                        });
   return tell({.exit_code = kOk,
                .out = token + '\n',
-               .err = "Added the user " + user.name + " to " + wanted.file +
+               .err = (is_known ? "Added a token of the user " : "Added the user ") + user.name +
+                      " to " + wanted.file +
                       ". Copy the file to every node, which reads it within 5 s. The token is "
                       "shown only this once.\n"});
 }

@@ -40,8 +40,8 @@ base::Result<std::string> report(const Flags& flags) {
 }  // namespace
 
 void add_forecast_command(CLI::App& app, int& exit_code) {
-  CLI::App* command = app.add_subcommand(
-      "forecast", "backtest the load predictors and their online choice on a recorded series");
+  CLI::App* command =
+      app.add_subcommand("forecast", "backtest the load predictors on a recorded series");
   const auto flags = std::make_shared<Flags>();
   command
       ->add_option("FILE", flags->file, "CSV such as t_s,value, or JSON lines; - is standard input")

@@ -37,6 +37,13 @@ bool is_erased_by(const ChangeEvent& event, const ChangeEvent& forget) {
                            : ChangeEvent::hash_of(event.key) == forget.forgotten;
 }
 
+bool of_one_command(const ChangeEvent& older, const ChangeEvent& newer) {
+  constexpr std::int64_t kWithinMs = 1000;
+  return !older.key.empty() && older.key == newer.key && older.limit != newer.limit &&
+         older.who == newer.who && older.node == newer.node &&
+         newer.at_ms - older.at_ms < kWithinMs;
+}
+
 }  // namespace
 
 void ChangeLog::add(const std::vector<ChangeEvent>& events) {
@@ -54,8 +61,14 @@ void ChangeLog::add(const std::vector<ChangeEvent>& events) {
     }
     events_ = std::move(kept);
   }
-  while (events_.size() > kKept) {
-    events_.erase(events_.begin());
+  std::size_t commands = 0;
+  std::size_t count = 0;
+  for (auto one = events_.rbegin(); one != events_.rend(); ++one) {
+    commands += one != events_.rbegin() && of_one_command(*one, *std::prev(one)) ? 0 : 1;
+    if (commands > kKept || ++count > kEventsMax) {
+      events_.erase(events_.begin(), one.base());
+      return;
+    }
   }
 }
 

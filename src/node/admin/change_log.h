@@ -12,7 +12,10 @@ namespace brigade::node {
 
 class ChangeLog {
  public:
+  // So many commands. One about a customer has an event for each limit, since users may see only
+  // some.
   static constexpr std::size_t kKept = 50;
+  static constexpr std::size_t kEventsMax = 400;
 
   // Ignores events that it has already, and drops the oldest beyond kKept. An event that forgets a
   // key erases it from all earlier ones, also from those that come later from another member.
