@@ -18,6 +18,8 @@ struct ExplainReport {
   resizes @8 :List(ShareResize);
   by @9 :Text;  # the limit that refused another part of the request; null: this one refused
   atGate @10 :Bool;
+  byKey @11 :Text;
+  priority @12 :Text;
 
   struct PlannedShare {
     node @0 :UInt64;

@@ -88,7 +88,14 @@ std::string utc_text(double ms, const char* format) {
   return {text.data(), std::strftime(text.data(), text.size(), format, &utc)};
 }
 
-std::string reason_text(const std::string& reason) {
+std::string reason_text(const std::string& reason, const std::string& priority) {
+  if (!priority.empty() && reason == "too_costly") {
+    return "too costly (the cost is more than the priority " + printable(priority) +
+           " may take from a full bucket)";
+  }
+  if (!priority.empty() && reason == "empty") {
+    return "too few tokens for the priority " + printable(priority);
+  }
   constexpr std::array<std::pair<std::string_view, std::string_view>, 11> kTexts{{
       {"empty", "too few tokens"},
       {"blocked", "blocked (its rate is 0)"},
@@ -119,7 +126,7 @@ Outcome acquire_outcome(const json& answer) {
   } else if (number_at(answer, "retry_after_ms") <= -2) {
     outcome.out = "refused for good: " +
                   (reason.empty() ? "the limit or key is blocked, or the cost exceeds the burst"
-                                  : reason_text(reason));
+                                  : reason_text(reason, text_at(answer, "priority")));
   } else if (!reason.empty() && reason != "empty") {
     outcome.out = "refused: " + reason_text(reason) + ", retry after " +
                   milliseconds_text(number_at(answer, "retry_after_ms"));

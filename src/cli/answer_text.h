@@ -9,7 +9,7 @@
 namespace brigade::cli {
 
 // The `reason` of a refusal, for people.
-std::string reason_text(const std::string& reason);
+std::string reason_text(const std::string& reason, const std::string& priority = {});
 // A time in milliseconds since 1970, in UTC. `format` is that of strftime().
 std::string utc_text(double ms, const char* format);
 // "admitted", or "refused" and exit code 1; of POST /v1/acquire.

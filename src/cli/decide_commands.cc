@@ -41,7 +41,11 @@ ApiCall acquire_call(const Acquire& wanted) {
   return {.ask = {.method = "POST",
                   .target = "/v1/acquire",
                   .body = body.dump(-1, ' ', false, json::error_handler_t::replace)},
-          .show = &acquire_outcome,
+          .show =
+              [priority = text_at(body, "priority")](json answer) {
+                answer["priority"] = priority;
+                return acquire_outcome(answer);
+              },
           .may_be_refused = true,
           // Exit code 1 means "refused": a limit that does not exist is a mistake in asking.
           .may_be_negative = false};

@@ -19,11 +19,12 @@ std::string utc_time_text(double ms) {
 }
 
 // "by ann, until 2026-03-01 12:00:00 UTC: trial"
-std::string explained_override(const json& override_) {
+std::string explained_override(const json& override_, const std::string& layer = {}) {
   const std::string author = text_at(override_, "author");
   const std::string reason = text_at(override_, "reason");
   const double expires_ms = number_at(override_, "expires_ms");
-  return "an override" + (author.empty() ? "" : " by " + author) +
+  return (layer == "plan" ? "a plan set" : "an override") +
+         (author.empty() ? "" : " by " + author) +
          (expires_ms > 0 ? ", until " + utc_time_text(expires_ms) : ", without expiry") +
          (reason.empty() ? "" : ": " + reason);
 }
@@ -66,7 +67,9 @@ std::string explained_terms(const json& terms) {
 std::string explained_source(const json& terms) {
   const std::string source = text_at(terms, "source");
   if (source == "override") {
-    return explained_override(at(terms, "override"));
+    const auto& layers = list_at(terms, "layers");
+    return explained_override(at(terms, "override"),
+                              layers.empty() ? "" : text_at(layers.front(), "layer"));
   }
   if (source == "pattern") {
     const std::string pattern = text_at(terms, "pattern");
@@ -80,10 +83,11 @@ std::vector<std::string> explained_layers(const json& terms) {
   std::vector<std::string> lines;
   for (const json& layer : list_at(terms, "layers")) {
     const std::string pattern = text_at(layer, "pattern");
-    lines.push_back(
-        text_at(layer, "layer") + (pattern.empty() ? "" : " " + pattern) + ": " +
-        settings_text(layer) +
-        (at(layer, "reason").is_string() ? " (" + explained_override(layer) + ")" : ""));
+    lines.push_back(text_at(layer, "layer") + (pattern.empty() ? "" : " " + pattern) + ": " +
+                    settings_text(layer) +
+                    (at(layer, "reason").is_string()
+                         ? " (" + explained_override(layer, text_at(layer, "layer")) + ")"
+                         : ""));
   }
   return lines.size() > 2 || text_at(terms, "source") == "override" ? lines
                                                                     : std::vector<std::string>();
@@ -219,11 +223,14 @@ std::string explained_refusal(const json& answer) {
   }
   const double at_ms = number_at(last, "at_ms");
   const std::string by = text_at(last, "by");
-  const std::string other =
-      !last.contains("by") ? ""
-                           : "by " + (by.empty() ? "another limit" : by) + " in the same request: ";
+  const std::string key = text_at(last, "by_key");
+  const std::string other = !last.contains("by")
+                                ? ""
+                                : "by " + (by.empty() ? "another limit" : by) +
+                                      (key.empty() ? "" : ", key " + shown_key(key) + ",") +
+                                      " in the same request: ";
   const std::string reason = text_at(last, "reason");
-  return other + reason_text(reason) +
+  return other + reason_text(reason, text_at(last, "priority")) +
          (reason == "pool_busy" ? "" : ", cost " + number_text(number_at(last, "cost"))) + ", at " +
          text_at(last, "node") + ", " + utc_time_text(at_ms) + " (" +
          span_text((number_at(answer, "as_of_ms") - at_ms) / 1000) + " ago)" +
@@ -283,6 +290,20 @@ std::string explained_shares(const json& answer) {
     }
   }
   return table.empty() ? "" : '\n' + table.text() + '\n' + reasons;
+}
+
+// Whether the limit has nothing to say about the key but its own terms.
+bool is_untouched(const json& answer) {
+  const json& left = at(answer, "left");
+  const json& use = at(answer, "use");
+  const json& terms = at(answer, "terms");
+  const bool is_quota = !text_at(terms, "window").empty();
+  return text_at(answer, "state") == "ok" && text_at(terms, "source") == "limit" &&
+         list_at(terms, "layers").size() <= 1 && left.is_object() &&
+         number_at(left, "remaining") == number_at(terms, "burst") &&
+         at(left, "free_slots") == at(left, "slots") && (use.is_object() || !is_quota) &&
+         number_at(use, "used") + number_at(use, "previous") + number_at(use, "credit") == 0 &&
+         at(answer, "last_refusal").is_null() && list_at(answer, "silent_nodes").empty();
 }
 
 }  // namespace
@@ -353,11 +374,23 @@ std::string use_text(const json& answer) {
 
 Outcome explain_key_outcome(const json& answer) {
   Outcome all{.err = warnings_text(texts_at(answer, "warnings"))};
-  for (const json& limit : list_at(answer, "limits")) {
+  const auto& limits = list_at(answer, "limits");
+  std::vector<std::string> untouched;
+  for (const json& limit : limits) {
+    if (limits.size() > 1 && is_untouched(limit)) {
+      untouched.push_back(text_at(limit, "limit"));
+      continue;
+    }
     const Outcome one = explain_outcome(limit);
     all.out += (all.out.empty() ? "" : "\n") + one.out;
     all.err += one.err;
     all.exit_code = std::max(all.exit_code, one.exit_code);
+  }
+  if (!untouched.empty()) {
+    all.out += (all.out.empty() ? "" : "\n") +
+               printable("The key has a full bucket, no terms of its own and no refusal in: " +
+                         joined(untouched)) +
+               '\n';
   }
   all.out = all.out.empty() ? "no limit has `per: key`\n" : all.out;
   return all;

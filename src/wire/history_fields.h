@@ -71,6 +71,8 @@ void fields(auto io, Is<node::ExplainReport> auto& report) {
   LIST(Advances, report.advances);
   LIST(Resizes, report.resizes);
   FIELD_IF_ANY(By, report.last.by);
+  FIELD_IF_ANY(ByKey, report.last.by_key);
+  FIELD_IF_ANY(Priority, report.last.priority);
   FIELD(AtGate, report.last.at_gate);
 }
 

@@ -8,6 +8,8 @@
 namespace brigade::api {
 namespace {
 
+constexpr std::int64_t kHardlyAny = 100;  // of 1000 of a share
+
 struct CauseWords {
   const char* name;
   const char* text;     // a sentence, or the name of a bound
@@ -24,16 +26,17 @@ CauseWords words_of(node::ShareCause cause) {
       return {"idle", "The node has hardly any demand, and keeps its share.",
               "there was hardly any demand to follow"};
     case ShareCause::kProportional:
-      return {"proportional", "Demand exceeds the limit, which is divided in proportion to demand.",
-              "the estimated demand exceeded the limit, which was divided in proportion to demand"};
+      return {"proportional",
+              "Peak demand exceeds the limit, which is divided in proportion to demand.",
+              "a peak of demand exceeded the limit, which was divided in proportion to demand"};
     case ShareCause::kMaxMin:
-      return {
-          "maxmin", "Demand exceeds the limit, so nodes get equal shares, up to their demand.",
-          "the estimated demand exceeded the limit, so nodes got equal shares, up to their demand"};
+      return {"maxmin",
+              "Peak demand exceeds the limit, so nodes get equal shares, up to their demand.",
+              "a peak of demand exceeded the limit, so nodes got equal shares, up to their demand"};
     case ShareCause::kPriority:
-      return {
-          "priority", "Demand exceeds the limit, and a higher priority gets its demand first.",
-          "the estimated demand exceeded the limit, and a higher priority got its demand first"};
+      return {"priority",
+              "Peak demand exceeds the limit, and a higher priority gets its demand first.",
+              "a peak of demand exceeded the limit, and a higher priority got its demand first"};
     case ShareCause::kPinned:
       return {"pinned", "An override pins the share.", "an override pinned it"};
     case ShareCause::kFrozen:
@@ -72,7 +75,7 @@ ResizeWords words_of(const node::ShareResize& resize) {
     case ResizeTrigger::kFirst:
       return {"first", "it is the node's first share"};
     case ResizeTrigger::kAboveHigh:
-      return {"threshold_high", crossed("demand", "above", "threshold_high")};
+      return {"threshold_high", crossed("peak demand", "above", "threshold_high")};
     case ResizeTrigger::kForecast:
       return {"forecast", crossed("forecast", "above", "threshold_high")};
     case ResizeTrigger::kBelowLow:
@@ -241,6 +244,11 @@ std::string share_sentence(const node::ExplainedShare& share, const bucket::Sizi
     return bound_sentence(share, *bound);
   }
   std::string text = words_of(share.planned->cause).text;
+  // The plan follows the last moments, and the table shows the last seconds.
+  if (share.planned->cause == node::ShareCause::kIdle &&
+      share.offered > share.rate.scaled(kHardlyAny, 1000)) {
+    text = "The node's requests have just paused, and it keeps its share.";
+  }
   if (share.planned->cause == node::ShareCause::kPressed) {
     const std::string why = share.load ? pressed_clause(*share.load) : "";
     text = "The node is busy" + (why.empty() ? "" : ": " + why) + ". " + text;

@@ -257,6 +257,10 @@ struct ReplyFilter {
     if (std::string& by = explanation.last_refusal.by; !by.empty() && !sees_limit(by)) {
       by = node::LastRefusal::kUnnamed;
     }
+    if (node::LastRefusal& last = explanation.last_refusal;
+        last.by == node::LastRefusal::kUnnamed || !sees_key(last.by_key)) {
+      last.by_key.clear();
+    }
     if (explanation.view) {
       filter(*explanation.view);
     }

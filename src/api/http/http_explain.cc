@@ -167,6 +167,12 @@ ordered_json last_refusal_json(const Explanation& explanation) {
   if (!last.by.empty()) {
     out["by"] = name_or_null(last.by == node::LastRefusal::kUnnamed ? "" : last.by);
   }
+  if (!last.by_key.empty()) {
+    out["by_key"] = last.by_key;
+  }
+  if (!last.priority.empty()) {
+    out["priority"] = last.priority;
+  }
   return out;
 }
 

@@ -54,6 +54,9 @@ std::uint64_t DecisionHistory::refusal_id(const base::HashedName& limit, std::st
   }
   history.last = {
       .at = now.slow, .cost = use.cost, .reason = reason, .shadow = decision.admitted()};
+  if (const ServedLimit* const served = use.priority.empty() ? nullptr : limits_.find(limit.text)) {
+    history.last.priority = static_cast<std::uint8_t>(served->config.spec.class_of(use.priority));
+  }
   if (!use.key.empty()) {
     refusals_.put(refusal_id(limit, use.key), history.last);
   }
@@ -76,7 +79,7 @@ std::uint64_t DecisionHistory::refusal_id(const base::HashedName& limit, std::st
 void DecisionHistory::note(const OpenRequest& open, const Decision& decision, Instant now) {
   for (const RequestPart& part : open.parts) {
     const AcquireRequest& request = part.request;
-    const Use use{.key = request.key, .cost = part.cost};
+    const Use use{.key = request.key, .cost = part.cost, .priority = request.priority};
     if (open.form == OpenRequest::Form::kThrottle && !request.peek) {
       return note(throttle_, throttle_name_, use, decision, now);
     }
@@ -89,13 +92,24 @@ void DecisionHistory::note(const OpenRequest& open, const Decision& decision, In
         (!decision.each.empty() && !own.had_enough())) {
       note(served->history, served->keys.named(request.limit), use, own, now);
     } else if (!use.key.empty() && decision.why() != Reason::kNone) {
-      // Support knows the customer, and not the address that was refused.
-      refusals_.put(refusal_id(served->keys.named(request.limit), use.key),
-                    {.at = now.slow,
-                     .cost = use.cost,
-                     .reason = decision.why(),
-                     .by = short_hash_of(open.parts[decision.refused_by].request.limit)});
+      note_by_other(refusal_id(served->keys.named(request.limit), use.key), use,
+                    open.parts[decision.refused_by].request, decision.why(), now);
     }
+  }
+}
+
+// Support knows the customer, and not the address or API key that was refused.
+[[gnu::noinline]] void DecisionHistory::note_by_other(std::uint64_t id, const Use& use,
+                                                      const AcquireRequest& other, Reason reason,
+                                                      Instant now) {
+  refusals_.put(
+      id, {.at = now.slow, .cost = use.cost, .reason = reason, .by = short_hash_of(other.limit)});
+  const ServedLimit* const served = other.key != use.key ? limits_.find(other.limit) : nullptr;
+  if (served != nullptr && served->config.spec.keep_keys) {
+    OtherKey& kept = other_keys_[id % kOtherKeys];
+    kept.id = id;
+    kept.at = now.slow;
+    kept.key = other.key.substr(0, bucket::kKeyMax);
   }
 }
 
@@ -164,6 +178,15 @@ ExplainReport DecisionHistory::last_refusal(std::string_view limit, std::uint64_
     const auto found =
         std::ranges::find(all, note.by, [](const auto& one) { return short_hash_of(one.first); });
     report.last.by = found != all.end() ? found->first : LastRefusal::kUnnamed;
+    const OtherKey& other = other_keys_[key % kOtherKeys];
+    report.last.by_key = other.id == key && other.at == note.at ? other.key : "";
+  }
+  if (const ServedLimit* const served = limits_.find(limit);
+      served != nullptr && note.priority > 0) {
+    const std::vector<bucket::PrioritySpec>& classes = served->config.spec.priorities;
+    if (note.priority <= classes.size() && classes[note.priority - 1U].reserved > 0) {
+      report.last.priority = classes[note.priority - 1U].name;
+    }
   }
   return report;
 }

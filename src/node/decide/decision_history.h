@@ -8,7 +8,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "node/decide/local_limits.h"
 #include "node/decide/stage.h"
@@ -31,7 +33,7 @@ class DecisionHistory {
             Instant now) {
     if (!request.peek) {
       note(served.history, served.keys.named(request.limit),
-           {.key = request.key, .cost = request.cost}, decision, now);
+           {.key = request.key, .cost = request.cost, .priority = request.priority}, decision, now);
     }
   }
   void note(const ThrottleRequest& request, const Decision& decision, Instant now) {
@@ -57,7 +59,15 @@ class DecisionHistory {
   struct Use {
     std::string_view key;
     Tokens cost;
+    std::string_view priority = {};
   };
+  // The key of the part that refused a request, for the refusal with this id and time.
+  struct OtherKey {
+    std::uint64_t id = 0;
+    TimePoint at;
+    std::string key;
+  };
+  static constexpr std::size_t kOtherKeys = 1024;
 
   void note(LimitHistory& history, const base::HashedName& limit, const Use& use,
             const Decision& decision, Instant now) {
@@ -75,6 +85,8 @@ class DecisionHistory {
   // A refusal, also in shadow mode, or a charge.
   void note_unusual(LimitHistory& history, const base::HashedName& limit, const Use& use,
                     const Decision& decision, Instant now);
+  void note_by_other(std::uint64_t id, const Use& use, const AcquireRequest& other, Reason reason,
+                     Instant now);
   void sample(LimitHistory& history, const base::HashedName& limit, const Use& use, Instant now);
   // A redacted key goes by its bucket's hash, since `explain` may be given the secret itself.
   [[nodiscard]] std::uint64_t refusal_id(const base::HashedName& limit, std::string_view key);
@@ -88,6 +100,7 @@ class DecisionHistory {
   base::HashedName throttle_name_{bucket::kThrottleName};
   LimitHistory throttle_{.counts_keys = true};
   LastRefusals refusals_;
+  std::vector<OtherKey> other_keys_ = std::vector<OtherKey>(kOtherKeys);  // by id
   LargestUsers users_;
 };
 

@@ -22,6 +22,7 @@ struct RefusalNote {
   Reason reason = Reason::kNone;  // kNone: there was no refusal
   bool shadow = false;
   bool at_gate = false;
+  std::uint8_t priority = 0;  // LimitSpec::class_of()
   // A hash of the limit that refused, if it was for another part of the request.
   std::uint32_t by = 0;
 };

@@ -32,6 +32,8 @@ struct LastRefusal {
   base::Duration ago{0};
   // The limit that refused, if it was for another part of the request.
   std::string by = {};
+  std::string by_key = {};    // the key of that part, if it is another one and is still known
+  std::string priority = {};  // of the request, if the limit keeps tokens from it
 
   // Stands for a limit that is deleted, or that the user may not see. No limit can have this name.
   static constexpr const char* kUnnamed = "?";

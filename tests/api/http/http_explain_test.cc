@@ -154,7 +154,7 @@ TEST_CASE("a share has its node's forecast and load, and its last resize") {
   CHECK(json["forecast"] == 70);
   CHECK(json["load"]["net_in_bps"] == 8000);
   CHECK(json["last_resize"].dump() ==
-        R"({"at_ms":6000,"from":30.0,"to":60.0,"reason":"threshold_high","why":"its demand, )"
+        R"({"at_ms":6000,"from":30.0,"to":60.0,"reason":"threshold_high","why":"its peak demand, )"
         R"-(1250/s, was above 85% of its rate, 33.3/s (bucket.threshold_high)","wanted":75.0,)-"
         R"-("why_wanted":"75: 30 x 2.5 (bucket.growth)"})-");
 
