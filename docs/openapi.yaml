@@ -1823,7 +1823,7 @@ components:
             max_wait: {type: string, default: 0s}
             max_waiting: {type: integer, maximum: 1000000, default: 1000}
         max_pause: {type: string, description: The longest for which a client may pause the limit or a key. At most 24h.}
-        fairness: {type: string, enum: [proportional, maxmin], default: proportional}
+        fairness: {type: string, enum: [proportional, maxmin, null], nullable: true, description: "Null: `maxmin` under lasting overload, and else `proportional`."}
         bucket:
           type: object
           properties:
@@ -1831,8 +1831,8 @@ components:
             max: {$ref: "#/components/schemas/Tokens"}
             threshold_high: {type: number, format: double, default: 0.85}
             threshold_low: {type: number, format: double, default: 0.5}
-            growth: {type: number, format: double, default: 1.5}
-            shrink: {type: number, format: double, default: 0.7}
+            growth: {type: number, format: double, nullable: true, description: "Bounds each step of a share. Null: shares follow demand at once."}
+            shrink: {type: number, format: double, nullable: true, description: Likewise.}
             predict: {type: boolean, default: false}
         lend:
           type: object
@@ -2371,7 +2371,7 @@ components:
           type: object
           required: [policy, jain, max_min_gap, lend_balance]
           properties:
-            policy: {type: string, enum: [proportional, maxmin]}
+            policy: {type: string, enum: [default, proportional, maxmin]}
             jain: {type: number, format: double}
             max_min_gap: {type: number, format: double}
             lend_balance: {type: number, format: double}
@@ -2744,6 +2744,8 @@ components:
             node: {type: string, description: The node that the client asked.}
             shadow: {type: boolean, description: Shadow mode admitted the request.}
             by: {type: string, nullable: true, description: "Only if another part of the request was refused: its limit. It is null if that is deleted, or the user may not see it."}
+            by_key: {type: string, description: "The key of that part, if it is another one and the node still knows it."}
+            priority: {type: string, description: "The request's priority, if the limit keeps tokens from it."}
         refusals_since_ms: {type: integer, format: int64, description: "`last_refusal` covers all refusals after this time, except at the `silent_nodes`."}
         silent_nodes: {type: array, items: {type: string}, description: Members that did not answer.}
         decided_by:

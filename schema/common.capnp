@@ -119,6 +119,9 @@ struct LimitSpec {
   keepInMemory @37 :Bool;
   slowBelowOne @38 :Bool;
   chargesExcess @39 :Bool;
+  statedFairness @40 :Bool;
+  statedGrowth @41 :Bool;
+  statedShrink @42 :Bool;
 
   struct Adapt {
     minSlots @0 :UInt32;

@@ -193,6 +193,7 @@ struct RenewReply {
   assured @21 :List(AssuredShare);
   copies @22 :List(Records.ConfigRecord);
   answersCopies @23 :Bool;
+  contended @24 :List(Text);
 
   struct AssuredShare {
     limit @0 :Text;

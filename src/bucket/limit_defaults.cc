@@ -46,6 +46,7 @@ void resolve_defaults(LimitSpec& declared, bool is_current) {
   declared.charges_excess =
       is_current && !declared.charges && !declared.frees && declared.has_tokens();
   declared.frees = false;
+  declared.stated = is_current ? declared.stated : StatedDefaults();
   declared.slow_below_one = false;
   declared.keep_in_memory = declared.keep_in_memory && is_current;
   declared.slow_below_one = is_current && !declared.keep_in_memory && may_have_low_rates(declared);

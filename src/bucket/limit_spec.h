@@ -41,6 +41,14 @@ struct SizingSpec {
   friend bool operator==(const SizingSpec&, const SizingSpec&) = default;
 };
 
+// Fields that a declaration gives their default values, and that mean more than unset ones.
+struct StatedDefaults {
+  bool fairness = false;
+  bool growth = false;
+  bool shrink = false;
+  friend bool operator==(const StatedDefaults&, const StatedDefaults&) = default;
+};
+
 struct LendSpec {
   bool enabled = true;
   base::Tokens reserve;  // never lent below this level
@@ -135,6 +143,7 @@ struct LimitSpec {
   bool slow_below_one = false;
   // With neither `overdraft`: a settlement above its estimate is charged. Set like slow_below_one.
   bool charges_excess = false;
+  StatedDefaults stated = {};
   bool exempt = false;     // only in a key's policy (key_policy.h): never declared or sent
   std::uint32_t plan = 0;  // likewise: the plan_id() of the key's plan
   friend bool operator==(const LimitSpec&, const LimitSpec&) = default;
@@ -165,6 +174,15 @@ struct LimitSpec {
   // A pause is kept and enforced as a ban.
   [[nodiscard]] bool has_bans() const { return ban.enabled() || pauses(); }
   [[nodiscard]] bool is_max_min() const { return fairness != Fairness::kProportional; }
+  // Unset fairness acts as `maxmin` while overload lasts, and else as `proportional`.
+  [[nodiscard]] bool states_fairness() const { return is_max_min() || stated.fairness; }
+  // A factor that is stated bounds each step of a share (protocol 7.3).
+  [[nodiscard]] bool states_growth() const {
+    return stated.growth || sizing.growth != SizingSpec().growth;
+  }
+  [[nodiscard]] bool states_shrink() const {
+    return stated.shrink || sizing.shrink != SizingSpec().shrink;
+  }
   // Whether it sets `bucket`, `lend` or `fairness`, which are about the shares of nodes.
   [[nodiscard]] bool tunes_shares() const {
     return sizing != SizingSpec() || lend != LendSpec() || is_max_min();

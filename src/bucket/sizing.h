@@ -16,9 +16,8 @@ struct RateBounds {
 
 struct Load {
   base::Rate predicted;  // p
-  // s: what the node *wanted* last time, or its share when nothing is known. Handing in the share
-  // that was made of it, slack included, closes a second loop around this one, in which shares
-  // wander without end even under constant load.
+  // s: the rate of the node's share. It has the slack that fitting added, so a caller must not
+  // follow every small change of the result, or shares wander even under constant load.
   base::Rate wanted;
 };
 

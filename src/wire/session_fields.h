@@ -94,6 +94,7 @@ void fields(auto io, Is<node::RenewReply> auto& message) {
   LIST_IF_ANY(Assured, message.assured);
   LIST_IF_ANY(Copies, message.copies);
   FIELD(AnswersCopies, message.answers_copies);
+  LIST_IF_ANY(Contended, message.contended);
 }
 
 void fields(auto io, Is<node::ConfigHint> auto& message) {

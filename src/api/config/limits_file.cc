@@ -90,6 +90,15 @@ Reader::Field spread(Reader& reader, LimitSpec& spec) {
   };
 }
 
+// Notes in `stated` whether the field is given its default value.
+template <class T>
+Reader::Field stating(Reader::Field read, const T& value, bool& stated) {
+  return [read = std::move(read), usual = value, &value, &stated](const YamlNode& node) {
+    read(node);
+    stated = value == usual;
+  };
+}
+
 // Saved files of `limit get` may have `karma`, `on_isolated` and `lend.max_share`.
 Reader::Field fairness(Reader& reader, LimitSpec& spec) {
   return reader.choice(spec.fairness, {{"proportional", bucket::Fairness::kProportional},
@@ -177,13 +186,14 @@ void read_quota(Reader& reader, const YamlNode& node, bool alone, LimitSpec& spe
   spec.set_quota(spec.burst);
 }
 
-Reader::Fields sizing_fields(Reader& reader, bucket::SizingSpec& sizing) {
+Reader::Fields sizing_fields(Reader& reader, LimitSpec& spec) {
+  bucket::SizingSpec& sizing = spec.sizing;
   return {{"min", reader.amount(sizing.min)},
           {"max", reader.amount(sizing.max)},
           {"threshold_high", reader.fraction(sizing.threshold_high)},
           {"threshold_low", reader.fraction(sizing.threshold_low)},
-          {"growth", reader.factor(sizing.growth)},
-          {"shrink", reader.factor(sizing.shrink)},
+          {"growth", stating(reader.factor(sizing.growth), sizing.growth, spec.stated.growth)},
+          {"shrink", stating(reader.factor(sizing.shrink), sizing.shrink, spec.stated.shrink)},
           {"predict", reader.flag(sizing.predict)}};
 }
 
@@ -207,7 +217,7 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
   LimitSpec spec;
   reader.subject(YamlFields::name_of(node, "limit"));
   std::set<std::string> missing{"burst", "name", "rate"};
-  const Reader::Fields bucket = sizing_fields(reader, spec.sizing);
+  const Reader::Fields bucket = sizing_fields(reader, spec);
   const Reader::Fields lend{{"enabled", reader.flag(spec.lend.enabled)},
                             {"max_share", reader.fraction(spec.lend.unused_share)},
                             {"reserve", reader.amount(spec.lend.reserve)}};
@@ -225,29 +235,30 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
     missing.erase("name");
   };
   std::optional<bool> charges;
-  Reader::Fields fields{{"name", name},
-                        {"rate", limit_rate(reader, spec, missing)},
-                        {"burst", burst},
-                        {"per", reader.choice(spec.per_key, {{"key", true}})},
-                        {"mode", reader.choice(mode, {{"shared", bucket::Mode::kShared},
-                                                      {"strict", bucket::Mode::kStrict}})},
-                        {"spread", spread(reader, spec)},
-                        {"bucket", reader.section("max: 100", bucket)},
-                        {"lend", reader.section("enabled: false", lend)},
-                        {"fairness", fairness(reader, spec)},
-                        {"priorities", priorities(reader, spec)},
-                        {"window", window(reader, spec, has_window)},
-                        {"time_zone", start.time_zone()},
-                        {"starts_on", start.starts_on()},
-                        {"queue", reader.section("max_wait: 5s", queue)},
-                        {"on_isolated", [](const YamlNode& /*skipped*/) {}},
-                        {"overdraft", reader.choice(charges, {{"free", false}, {"charge", true}})},
-                        {"notify_at", notify_at_field(reader, spec)},
-                        {"in_flight", reader.count(spec.in_flight, 1, bucket::kInFlightMax)},
-                        {"max_pause", reader.duration(spec.max_pause)},
-                        {"hold", reader.duration(spec.hold)},
-                        {"adapt", adapt(reader, spec.adapt)},
-                        {"ban", ban_field(reader, spec.ban)}};
+  Reader::Fields fields{
+      {"name", name},
+      {"rate", limit_rate(reader, spec, missing)},
+      {"burst", burst},
+      {"per", reader.choice(spec.per_key, {{"key", true}})},
+      {"mode",
+       reader.choice(mode, {{"shared", bucket::Mode::kShared}, {"strict", bucket::Mode::kStrict}})},
+      {"spread", spread(reader, spec)},
+      {"bucket", reader.section("max: 100", bucket)},
+      {"lend", reader.section("enabled: false", lend)},
+      {"fairness", stating(fairness(reader, spec), spec.fairness, spec.stated.fairness)},
+      {"priorities", priorities(reader, spec)},
+      {"window", window(reader, spec, has_window)},
+      {"time_zone", start.time_zone()},
+      {"starts_on", start.starts_on()},
+      {"queue", reader.section("max_wait: 5s", queue)},
+      {"on_isolated", [](const YamlNode& /*skipped*/) {}},
+      {"overdraft", reader.choice(charges, {{"free", false}, {"charge", true}})},
+      {"notify_at", notify_at_field(reader, spec)},
+      {"in_flight", reader.count(spec.in_flight, 1, bucket::kInFlightMax)},
+      {"max_pause", reader.duration(spec.max_pause)},
+      {"hold", reader.duration(spec.hold)},
+      {"adapt", adapt(reader, spec.adapt)},
+      {"ban", ban_field(reader, spec.ban)}};
   for (const bucket::SimpleField& field : bucket::simple_fields()) {
     fields.emplace(field.name, simple_field(reader, field, spec));
   }

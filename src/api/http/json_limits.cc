@@ -407,13 +407,14 @@ ordered_json limit_json(const LimitSpec& spec) {
   }
   sizing["threshold_high"] = fraction(spec.sizing.threshold_high);
   sizing["threshold_low"] = fraction(spec.sizing.threshold_low);
-  sizing["growth"] = fraction(spec.sizing.growth);
-  sizing["shrink"] = fraction(spec.sizing.shrink);
+  sizing["growth"] = spec.states_growth() ? fraction(spec.sizing.growth) : ordered_json();
+  sizing["shrink"] = spec.states_shrink() ? fraction(spec.sizing.shrink) : ordered_json();
   if (spec.sizing.predict) {
     sizing["predict"] = true;
   }
   limit["lend"] = {{"enabled", spec.lend.enabled}, {"reserve", number(spec.lend.reserve)}};
-  limit["fairness"] = fairness_text(spec.fairness);
+  limit["fairness"] =
+      spec.states_fairness() ? ordered_json(fairness_text(spec.fairness)) : ordered_json();
   if (!spec.priorities.empty()) {
     ordered_json& priorities = limit["priorities"];
     for (const bucket::PrioritySpec& priority : spec.priorities) {

@@ -156,10 +156,11 @@ ordered_json limit_view_json(const node::LimitView& limit) {
   out["pool"] = {{"rate_per_s", limit.pool.rate.as_double()},
                  {"size", limit.pool.size.as_double()},
                  {"level", limit.pool.level.as_double()}};
-  out["fairness"] = {{"policy", fairness_text(limit.spec.fairness)},
-                     {"jain", limit.pool.jain / 1000.0},
-                     {"max_min_gap", limit.pool.max_min_gap / 1000.0},
-                     {"lend_balance", limit.lend_balance / 1000.0}};
+  out["fairness"] = {
+      {"policy", limit.spec.states_fairness() ? fairness_text(limit.spec.fairness) : "default"},
+      {"jain", limit.pool.jain / 1000.0},
+      {"max_min_gap", limit.pool.max_min_gap / 1000.0},
+      {"lend_balance", limit.lend_balance / 1000.0}};
   out["buckets"] = ordered_json::array();
   for (const node::BucketView& bucket : limit.buckets) {
     out["buckets"].push_back(bucket_json(bucket));

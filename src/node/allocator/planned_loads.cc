@@ -105,7 +105,7 @@ std::vector<std::int64_t> fill_by_load(std::span<const LoadPart> parts, std::int
 }
 
 bool cut_lower_classes(std::span<Reported* const> reports, const bucket::LimitSpec& spec,
-                       Rate supply, std::optional<Rate> assured) {
+                       Rate supply, std::optional<Rate> assured, bool is_contended) {
   Rate asked;
   for (const Reported* one : reports) {
     // A node that has the limit's former classes tells none.
@@ -129,7 +129,8 @@ bool cut_lower_classes(std::span<Reported* const> reports, const bucket::LimitSp
         still[i] = (*assured - reports[i]->predicted).nano_per_second();
       }
     }
-    const std::vector<Rate> parts = fit_wants(wants, supply, spec.is_max_min(), still);
+    const std::vector<Rate> parts =
+        fit_wants(wants, supply, is_contended || spec.is_max_min(), still);
     for (std::size_t i = 0; i < reports.size(); ++i) {
       reports[i]->predicted += parts[i];
       supply -= parts[i];

@@ -25,7 +25,7 @@ std::vector<std::int64_t> fill_by_load(std::span<const LoadPart> parts, std::int
 // up to it. False: they are unchanged, because the supply suffices or classes make no difference.
 // `assured`: to a pressed node, over all classes; nullopt: pressed nodes are like the others.
 bool cut_lower_classes(std::span<Reported* const> reports, const bucket::LimitSpec& spec,
-                       Rate supply, std::optional<Rate> assured = {});
+                       Rate supply, std::optional<Rate> assured = {}, bool is_contended = false);
 
 // Raises loads towards their forecasts, out of the supply that no real load needs.
 void add_forecasts(std::span<Reported* const> reports, Rate supply);

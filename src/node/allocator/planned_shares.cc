@@ -46,7 +46,7 @@ ShareCause cause_of(const ShareFacts& facts) {
     return ShareCause::kPriority;
   }
   if (plan.overloaded) {
-    return spec.is_max_min() ? ShareCause::kMaxMin : ShareCause::kProportional;
+    return plan.is_max_min ? ShareCause::kMaxMin : ShareCause::kProportional;
   }
   return ShareCause::kDemand;
 }

@@ -142,6 +142,7 @@ void SessionServer::answer(const Asked& asked, base::TimePoint now, SessionWork&
       }
     }
     reply.levels = shares_.levels(renew, now, stamp(now));
+    reply.contended = shares_.contended();
     for (const Confirmation& one : renew.confirmed) {
       if (store_.ledger(one.ledger) == nullptr) {
         reply.closed.push_back(one.ledger);

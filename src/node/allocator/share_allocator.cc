@@ -6,6 +6,7 @@
 
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
+#include "node/allocator/share_measures.h"
 
 namespace brigade::node {
 namespace {
@@ -20,6 +21,8 @@ constexpr base::Duration kReportAgeMax = base::seconds(4);
 constexpr base::Duration kAssignmentsAgain = base::seconds(1);
 // How long a lowering waits for nodes to say what they have. They report when they hear of it.
 constexpr base::Duration kLevelsWithin = base::seconds(1);
+// A burst is over by then. In bursts, `maxmin` would keep tokens for nodes that do not ask.
+constexpr base::Duration kOverloadLasts = base::seconds(2);
 
 std::pair<const LedgerId&, Account> subject_of(const ShareChange& change) {
   return std::visit(
@@ -60,6 +63,7 @@ void ShareAllocator::look_anew(const LedgerId& id, base::TimePoint now) {
 
 void ShareAllocator::forget(const LedgerId& id) {
   resizes_.forget(id.limit);
+  contended_.erase(id.limit);
   if (const auto limit = limits_.find(id); limit != limits_.end()) {
     due_.erase({limit->second.due, id});
     limits_.erase(limit);
@@ -274,6 +278,7 @@ void ShareAllocator::forget_the_gone() {
       ++one;
     } else {
       due_.erase({limit.due, one->first});
+      contended_.erase(one->first.limit);
       one = limits_.erase(one);
     }
   }
@@ -384,17 +389,46 @@ SharePlan ShareAllocator::plan(const LedgerId& id, Limit& limit, const Ledger& l
       reported.ceiling.reset();
     }
   }
-  SharePlan plan = plan_shares({.spec = config->spec,
-                                .ledger = ledger,
-                                .reports = fresh,
-                                .leader = own_account(),
-                                .nodes = store_.sessions().size(),
-                                .now = now});
+  const std::tuple basis(config->version, ledger.rate(), store_.sessions().size());
+  limit.settles = limit.settles || std::exchange(limit.basis, basis).value_or(basis) != basis ||
+                  std::ranges::any_of(
+                      fresh, [&](const auto& one) { return !held_share(ledger, one.first).epoch; });
+  const PlanInput input{.spec = config->spec,
+                        .ledger = ledger,
+                        .reports = fresh,
+                        .leader = own_account(),
+                        .nodes = store_.sessions().size(),
+                        .now = now,
+                        .is_contended = contended_.contains(id.limit),
+                        .settles = limit.settles};
+  SharePlan plan = plan_shares(input);
+  limit.settles =
+      limit.settles &&
+      (in_pool(ledger) != Rate{} ||
+       std::ranges::any_of(plan.targets, [](const auto& one) { return one.second.lacks; }));
+  bound_steps(plan, input);
   for (const auto& [account, target] : plan.targets) {
     Reported& reported = limit.reports.at(account);
     reported.begins = reported.begins && target.lacks;
   }
   return plan;
+}
+
+// Nodes that claim their part have heard from an earlier leader that the overload lasts.
+void ShareAllocator::follow_overload(const bucket::LimitSpec& spec, Limit& limit,
+                                     base::TimePoint now) {
+  if (!limit.plan.overloaded || spec.states_fairness()) {
+    limit.contended_from = base::kNever;
+  } else if (limit.contended_from == base::kNever) {
+    const bool is_claimed =
+        std::ranges::any_of(limit.reports, [](const auto& one) { return one.second.claims_part; });
+    limit.contended_from = is_claimed ? now : now + kOverloadLasts;
+  }
+  if (now >= limit.contended_from) {
+    contended_.insert(spec.name);
+  } else {
+    contended_.erase(spec.name);
+  }
 }
 
 // Whose room comes back first depends on who has tokens now (share_division.cc, keep_tokens).
@@ -425,6 +459,9 @@ void ShareAllocator::size(const LedgerId& id, Limit& limit, base::TimePoint now,
   limit.acks.clear();
   limit.sized_at = now;
   limit.plan = plan(id, limit, ledger, now);
+  if (const ConfigRecord* const config = store_.limit(id.limit)) {
+    follow_overload(config->spec, limit, now);
+  }
   std::vector<ShareChange> steps;
   const bool stays = rules_.bug == Bug::kNeverLowered && ledger.pool().size < Tokens{};
   if (knows_levels(limit, ledger, now) && !stays) {
@@ -434,8 +471,9 @@ void ShareAllocator::size(const LedgerId& id, Limit& limit, base::TimePoint now,
     const Account account = subject_of(step).second;
     const auto share = ledger.shares().find(account);
     const bool first = share == ledger.shares().end() || !share->second.epoch;
-    if (const auto report = limit.reports.find(account); first && report != limit.reports.end()) {
-      report->second.begins = true;
+    if (const auto report = limit.reports.find(account); report != limit.reports.end()) {
+      report->second.begins = report->second.begins || first;
+      report->second.stepped = now;
     }
     note_resize(id, limit, ledger, account, step);
     limit.proposed.insert(account);

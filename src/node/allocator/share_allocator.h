@@ -12,6 +12,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -68,6 +69,10 @@ class ShareAllocator {
   // What the cluster has of the limits that this renewal reports on. Full ones are left out.
   [[nodiscard]] std::vector<ClusterLevel> levels(const RenewRequest& renew, base::TimePoint now,
                                                  ShardTime stamp);
+  // The limits whose unset fairness acts as `maxmin` now.
+  [[nodiscard]] std::vector<std::string> contended() const {
+    return {contended_.begin(), contended_.end()};
+  }
   [[nodiscard]] FairnessMeter::Figures fairness(const LedgerId& id) const;
   // What the last plan gives each node of this limit, and why.
   [[nodiscard]] std::vector<PlannedShare> planned(const std::string& name) const;
@@ -85,6 +90,10 @@ class ShareAllocator {
     // The burst to which it is being lowered, and since when.
     Tokens lowered_to;
     base::TimePoint lowered_at;
+    // The limit's version and rate and the number of sessions at the last plan. See PlanInput.
+    std::optional<std::tuple<Version, Rate, std::size_t>> basis;
+    bool settles = false;
+    base::TimePoint contended_from = base::kNever;  // if its present overload lasts
     SharePlan plan;
     LenderIndex index;
     WholeLevel whole;
@@ -107,6 +116,7 @@ class ShareAllocator {
             const SessionExpiry& sessions, std::vector<ShareChange>& changes);
   [[nodiscard]] SharePlan plan(const LedgerId& id, Limit& limit, const Ledger& ledger,
                                base::TimePoint now);
+  void follow_overload(const bucket::LimitSpec& spec, Limit& limit, base::TimePoint now);
   [[nodiscard]] static bool knows_levels(Limit& limit, const Ledger& ledger, base::TimePoint now);
   [[nodiscard]] std::vector<Account> busy(const LedgerId& id, const Limit& limit,
                                           const SessionExpiry& sessions, base::TimePoint now) const;
@@ -130,6 +140,7 @@ class ShareAllocator {
   Rules rules_;
   const TokenStore& store_;
   std::map<LedgerId, Limit> limits_;
+  std::set<std::string> contended_;
   std::set<std::pair<base::TimePoint, LedgerId>> due_;
   // Of each account that has renewed here: the ledgers in which it may have something to confirm.
   std::map<Account, std::set<LedgerId>> unconfirmed_;

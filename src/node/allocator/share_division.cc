@@ -148,7 +148,7 @@ Load load_of(const PlanInput& in, const SharePlan& plan) {
   Load load{.total = divisible(in, plan.targets),
             .nodes = nodes_of(in),
             .some_have_room = some_have_room(in),
-            .follows_loads = in.spec.is_max_min(),
+            .follows_loads = in.is_max_min(),
             .by_class = plan.by_class};
   for (const auto& [account, reported] : in.reports) {
     if (!plan.targets.contains(account)) {
@@ -159,7 +159,7 @@ Load load_of(const PlanInput& in, const SharePlan& plan) {
     }
   }
   load.foothold = foothold_of(in, load);
-  load.equal_part = in.spec.is_max_min() ? equal_part_of(in, load) : Rate{};
+  load.equal_part = in.is_max_min() ? equal_part_of(in, load) : Rate{};
   return load;
 }
 
@@ -206,7 +206,7 @@ AccountDemand wish_of(const PlanInput& in, const Load& load, Account account,
   }
   if (load.overloaded()) {
     constexpr std::int64_t kWhole = std::int64_t{1} << 20U;
-    const bool proportional = !in.spec.is_max_min();
+    const bool proportional = !in.is_max_min();
     const Rate weighed = std::clamp(reported.predicted, Rate{}, load.total.scaled(4, 1));
     const auto weight =
         static_cast<std::int64_t>(static_cast<base::Wide>(kWhole) * weighed.nano_per_second() /
@@ -464,7 +464,7 @@ SharePlan plan_shares(const PlanInput& in) {
   if (in.reports.empty() || in.ledger.rate() <= Rate{}) {
     return {};
   }
-  SharePlan plan{.targets = fixed_targets(in), .rest = {}};
+  SharePlan plan{.targets = fixed_targets(in), .rest = {}, .is_max_min = in.is_max_min()};
   if (!in.spec.sizing.predict && !bucket::reserves(in.spec)) {
     return divide_rest(in, std::move(plan));
   }
@@ -478,14 +478,16 @@ SharePlan plan_shares(const PlanInput& in) {
   const Rate supply = divisible(in, plan.targets);
   const Rate assured = assured_part(supply, nodes_of(in));
   plan.by_class = cut_lower_classes(free, in.spec, supply,
-                                    some_have_room(in) ? std::optional(assured) : std::nullopt);
+                                    some_have_room(in) ? std::optional(assured) : std::nullopt,
+                                    in.is_contended);
   add_forecasts(free, supply);
   return divide_rest({.spec = in.spec,
                       .ledger = in.ledger,
                       .reports = reports,
                       .leader = in.leader,
                       .nodes = in.nodes,
-                      .now = in.now},
+                      .now = in.now,
+                      .is_contended = in.is_contended},
                      std::move(plan));
 }
 

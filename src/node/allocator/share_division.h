@@ -36,6 +36,7 @@ struct Reported {
   bool for_proxies = false;  // a quota session, which neither lends nor borrows
   bool begins = false;       // its first share comes in parts, and lacks some
   bool claims_part = false;  // as in DemandReport
+  base::TimePoint stepped = base::TimePoint::min();  // when its last change was proposed
 };
 // Takes over what an account says of its bucket. `rate`: the limit's, beside which small changes
 // are no jump. True: its load has changed noticeably, or this is its first report.
@@ -60,6 +61,8 @@ struct SharePlan {
   bool overloaded = false;            // more is asked for than the limit's rate
   bool silent = false;                // hardly anything is asked for
   bool by_class = false;              // overloaded, and higher classes got their loads first
+  bool is_max_min = false;            // as in PlanInput
+  bool is_bounded = false;            // targets are only the next steps that stated factors allow
 
   // An operator's word is to be met, and is not yet.
   [[nodiscard]] bool lacks_exactly() const {
@@ -75,12 +78,18 @@ struct PlanInput {
   Account leader;                              // of this shard's leader's node; zero: none
   std::size_t nodes = 1;                       // that may serve the limit
   base::TimePoint now;
+  bool is_contended = false;  // its fairness is unset, and its overload lasts
+  bool settles = false;       // the limit or its nodes have changed, and shares have yet to follow
+
+  [[nodiscard]] bool is_max_min() const { return is_contended || spec.is_max_min(); }
 };
 // What every account with a live report should hold. Sums stay within the limit.
 SharePlan plan_shares(const PlanInput& input);
 // Everything comes back: the limit is deleted or has no shares any more.
 SharePlan plan_return(const Ledger& ledger);
 
+// Cuts the targets down to the steps that the limit's stated factors allow now.
+void bound_steps(SharePlan& plan, const PlanInput& input);
 // The next steps from the ledger towards the plan: shrinks of those who have most to spare, as far
 // as somebody lacks it, and grows as far as the pool reaches. Accounts in `busy` have a change in
 // flight and are left alone.

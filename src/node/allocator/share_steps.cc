@@ -11,6 +11,10 @@ namespace {
 
 // At most this part of a limit is on its way between nodes.
 constexpr std::int64_t kMoves = 300;  // of 1000
+// With a stated factor, a share takes one step in this time.
+constexpr base::Duration kStepEvery = base::milliseconds(250);
+// It may always grow to this part of an equal share, since no factor lifts it from 0.
+constexpr std::int64_t kFirstStep = 100;  // of 1000
 
 struct Step {
   Account account;
@@ -35,7 +39,7 @@ void add_shrinks(const LedgerId& id, const Ledger& ledger, const SharePlan& plan
   });
   // A limit that is being lowered wants all of it back.
   const bool lowered = in_pool(ledger) < Rate{};
-  const Rate dust = ledger.rate().scaled(kDust, 1000);
+  const Rate dust = plan.is_bounded ? Rate{} : ledger.rate().scaled(kDust, 1000);
   const Rate enough = lowered || plan.silent || plan.lacks_exactly() ? Rate{} : dust;
   // Nobody mints or spends what moves, so that only a part of the limit does at a time.
   Rate most = ledger.rate().scaled(kMoves, 1000);
@@ -53,6 +57,8 @@ void add_shrinks(const LedgerId& id, const Ledger& ledger, const SharePlan& plan
                        .rate = std::min(one.share.rate, one.target.rate),
                        .size = std::min(one.share.size, one.target.size)};
     Rate part = one.surplus(ledger);
+    // What bounded shares cannot take would lie in the pool, where nobody lends it.
+    most = plan.is_bounded && !one.target.sheds ? std::min(most, lacking) : most;
     if (!at_once && part > most) {
       part = most;
       shrink.rate = std::max(shrink.rate, one.share.rate - part);
@@ -93,8 +99,8 @@ void add_grow(const LedgerId& id, Account account, Rate rate, Tokens size, Capac
 
 // Who lacks most of what it should have comes first, and gets it whole: a little for everybody
 // would cost a message and an answer each.
-void add_grows(const LedgerId& id, const Ledger& ledger, std::vector<Step> poor, Capacity& left,
-               std::vector<ShareChange>& steps) {
+void add_grows(const LedgerId& id, const Ledger& ledger, std::vector<Step> poor, bool is_bounded,
+               Capacity& left, std::vector<ShareChange>& steps) {
   const auto rank = [](const Step& one) {
     const base::Wide has = one.share.rate.nano_per_second();
     const std::int64_t target = std::max<std::int64_t>(1, one.target.rate.nano_per_second());
@@ -102,7 +108,7 @@ void add_grows(const LedgerId& id, const Ledger& ledger, std::vector<Step> poor,
   };
   std::sort(poor.begin(), poor.end(),
             [&](const Step& a, const Step& b) { return rank(a) < rank(b); });
-  const Rate little = ledger.rate().scaled(10, 1000);
+  const Rate little = is_bounded ? Rate{} : ledger.rate().scaled(10, 1000);
   for (std::size_t i = 0; i < poor.size(); ++i) {
     const Step& one = poor[i];
     Rate rate = std::min(one.more_rate(), left.rate);
@@ -138,6 +144,38 @@ void match_rooms(const LedgerId& id, const Ledger& ledger, const std::vector<Ste
 
 }  // namespace
 
+void bound_steps(SharePlan& plan, const PlanInput& in) {
+  const bucket::LimitSpec& spec = in.spec;
+  plan.is_bounded = (spec.states_growth() || spec.states_shrink()) && !in.settles &&
+                    !plan.lacks_exactly() && in_pool(in.ledger) >= Rate{};
+  if (!plan.is_bounded) {
+    return;
+  }
+  const Rate first = in.ledger.rate().scaled(kFirstStep, 1000 * std::ssize(plan.targets));
+  for (auto& [account, target] : plan.targets) {
+    const Reported& reported = in.reports.at(account);
+    const Rate held = held_share(in.ledger, account).rate;
+    const bool pauses = in.now < reported.stepped + kStepEvery;
+    const Rate most = !spec.states_growth() ? in.ledger.rate()
+                      : pauses ? held
+                               : std::max(first, held.scaled(spec.sizing.growth, 1000));
+    const Rate least = !spec.states_shrink() || (reported.ceiling && target.sheds) ? Rate{}
+                       : pauses ? held
+                                : held.scaled(spec.sizing.shrink, 1000);
+    if (account == plan.rest) {
+      plan.rest_max = std::min(plan.rest_max.value_or(most), most);
+    }
+    if (!target.exact && (target.rate > most || target.rate < least)) {
+      const bool grows = target.rate > most;
+      target.rate = grows ? most : least;
+      target.size = size_of(target.rate, in.ledger);
+      target.wanted = {.rule = grows ? bucket::SizingRule::kGrowth : bucket::SizingRule::kShrink,
+                       .rate = target.rate};
+      target.spares = target.spares && !pauses;
+    }
+  }
+}
+
 std::vector<ShareChange> plan_steps(const LedgerId& id, const Ledger& ledger, ShardTime now,
                                     const SharePlan& plan, const std::vector<Account>& busy) {
   std::vector<ShareChange> steps;
@@ -169,7 +207,7 @@ std::vector<ShareChange> plan_steps(const LedgerId& id, const Ledger& ledger, Sh
   add_shrinks(id, ledger, plan, rich, lacking, steps);
   Capacity left{
       .rate = ledger.pool().rate, .size = ledger.pool().size, .level = ledger.level_at(now)};
-  add_grows(id, ledger, poor, left, steps);
+  add_grows(id, ledger, poor, plan.is_bounded, left, steps);
   if (steps.empty() && busy.empty() && in_pool(ledger) >= Rate{}) {
     match_rooms(id, ledger, settled, left, steps);
   }

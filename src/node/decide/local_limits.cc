@@ -215,6 +215,7 @@ void LocalLimits::follow_leader(NodeId leader, const RenewReply& answer, Instant
   const bool is_new = std::exchange(reported_to_[answer.shard], listener) != listener;
   const std::set<std::string_view> no_lend(answer.no_lend.begin(), answer.no_lend.end());
   const std::set<std::string_view> no_borrow(answer.no_borrow.begin(), answer.no_borrow.end());
+  const std::set<std::string_view> contended(answer.contended.begin(), answer.contended.end());
   std::map<std::string_view, const ClusterLevel*> levels;
   for (const ClusterLevel& level : answer.levels) {
     levels.emplace(level.limit, &level);
@@ -231,6 +232,7 @@ void LocalLimits::follow_leader(NodeId leader, const RenewReply& answer, Instant
       one.limit->forbid_lending(no_lend.contains(name));
       one.limit->forbid_borrowing(no_borrow.contains(name));
       one.limit->assure(assured.contains(name) ? assured.at(name) : Tokens{});
+      one.limit->set_contended(contended.contains(name));
       const auto level = levels.find(name);
       one.limit->told(level == levels.end() ? nullptr : level->second, peers_, now);
       one.report_due = one.report_due || is_new;

@@ -117,6 +117,8 @@ class SharedLimit {
   [[nodiscard]] bool borrowing_forbidden() const { return no_borrow_; }
   // An override gives this node a share of at least this size.
   void assure(Tokens size) { assured_ = size; }
+  // The leader finds that overload lasts, and the limit's fairness is unset.
+  void set_contended(bool contended) { is_contended_ = contended; }
   // The node drains: what it holds of others goes back, it lends no more, and nobody waits here.
   void stop_leasing(bool stop);
 
@@ -162,6 +164,7 @@ class SharedLimit {
   void note_for_own_part(const AcquireRequest& request, Instant now);
   [[nodiscard]] bool fits_own_part(const AcquireRequest& request, Instant now) const;
   // As in DemandReport.
+  [[nodiscard]] bool is_max_min() const { return is_contended_ || config_.spec.is_max_min(); }
   [[nodiscard]] bool claims_part(Instant now) const;
   [[nodiscard]] Tokens own_part_kept_from(const LeaseRequest& request, const PeerTable& peers,
                                           Instant now) const;
@@ -267,6 +270,7 @@ class SharedLimit {
   QueueGate gate_;
   OwnPart part_;
   Tokens assured_;
+  bool is_contended_ = false;
   TimePoint part_used_at_ = TimePoint::min();  // the last request that may not wait, slow line
   bucket::Permille part_reserve_ = 0;          // of its class
   TimePoint had_turn_at_ = TimePoint::min();   // the last request with a turn, slow line

@@ -143,7 +143,7 @@ Tokens SharedLimit::withheld(NodeId borrower, const LeaseRequest& request, const
                                       .unit = unit_,
                                       .reserve = kept,
                                       .pressed = peers.is_pressed_here()},
-                                     config_.spec.is_max_min(), now.slow);
+                                     is_max_min(), now.slow);
   if (peers.is_pressed_here() && own > Rate{}) {
     // Its share is all that is assured to it. Floods would take it in crumbs, before a request
     // fits.

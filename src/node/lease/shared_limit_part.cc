@@ -21,7 +21,7 @@ constexpr base::Duration kLentRefill = base::milliseconds(250);
 void SharedLimit::follow_own_part(Instant now) {
   const bucket::LimitSpec& spec = config_.spec;
   Tokens size = std::min({assured_, share_.bucket().size(), spec.burst});
-  if (spec.is_max_min()) {
+  if (is_max_min()) {
     size = std::max(size, spec.burst.scaled(1, static_cast<std::int64_t>(peer_count_) + 1));
   }
   OwnPart::Terms terms;
@@ -50,8 +50,7 @@ bool SharedLimit::fits_own_part(const AcquireRequest& request, Instant now) cons
 }
 
 bool SharedLimit::claims_part(Instant now) const {
-  return config_.spec.is_max_min() && part_.exists() && !no_lend_ &&
-         now.slow < part_used_at_ + kPartLasts;
+  return is_max_min() && part_.exists() && !no_lend_ && now.slow < part_used_at_ + kPartLasts;
 }
 
 Tokens SharedLimit::own_part_kept_from(const LeaseRequest& request, const PeerTable& peers,

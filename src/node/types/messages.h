@@ -97,8 +97,9 @@ struct RenewReply {
   std::vector<std::string> no_borrow = {};  // like `no_lend`
   std::vector<ClusterLevel> levels = {};
   std::vector<AssuredShare> assured = {};
-  std::vector<ConfigRecord> copies = {};  // of the limits with keys whose home is `missing`
-  bool answers_copies = false;            // it answers a request for those, and no renewal
+  std::vector<ConfigRecord> copies = {};    // of the limits with keys whose home is `missing`
+  bool answers_copies = false;              // it answers a request for those, and no renewal
+  std::vector<std::string> contended = {};  // limits in lasting overload (protocol 7.6)
 };
 // A limit changed: ask again now instead of at the next renewal. Answered when it is served.
 struct ConfigHint {

@@ -15,7 +15,7 @@ bool keeps_skips(const CounterUpdate& update) {
 
 bool uses_safe_defaults(const bucket::LimitSpec& spec) {
   return spec.slow_below_one || spec.keep_in_memory || spec.charges_excess ||
-         bucket::is_large_window(spec);
+         spec.stated != bucket::StatedDefaults() || bucket::is_large_window(spec);
 }
 
 }  // namespace
