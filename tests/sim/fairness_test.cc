@@ -2,6 +2,7 @@
 #include "bucket/fairness.h"
 
 #include <array>
+#include <optional>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -24,14 +25,15 @@ constexpr std::uint64_t kSeeds = 4;
 // little about the smallest.
 using Served = std::array<double, kLoads.size()>;
 
-void run_overload(bucket::Fairness fairness, std::uint64_t seed, Served& served) {
+void run_overload(std::optional<bucket::Fairness> fairness, std::uint64_t seed, Served& served) {
   const wire::StoreCodec codec;
   World world({.machines = kLoads.size(), .shards = 1, .seed = seed}, codec);
   bucket::LimitSpec limit;
   limit.name = "api";
   limit.rate = base::Rate::per_second(kRate);
   limit.burst = Tokens::whole(kRate / 4);
-  limit.fairness = fairness;
+  limit.fairness = fairness.value_or(limit.fairness);
+  limit.stated.fairness = fairness == bucket::Fairness::kProportional;
   world.declare(limit);
   const TimePoint begin = world.now() + base::seconds(4);
   const TimePoint end = begin + base::seconds(40);
@@ -51,7 +53,7 @@ void run_overload(bucket::Fairness fairness, std::uint64_t seed, Served& served)
   }
 }
 
-Served served_under(bucket::Fairness fairness) {
+Served served_under(std::optional<bucket::Fairness> fairness) {
   Served served{};
   for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
     run_overload(fairness, seed, served);
@@ -76,6 +78,10 @@ TEST_CASE("proportional refuses everywhere with the same probability, max-min sp
   CHECK(max_min[0] > proportional[0] + 0.3);
 }
 
+TEST_CASE("unset fairness spares the small while overload lasts") {
+  CHECK(served_under(std::nullopt)[0] >= 0.8);
+}
+
 // A spread limit with a queue, and machines whose part of admissions is measured after a warm-up.
 struct Site {
   Site(std::size_t machines, std::int64_t burst, bucket::Fairness fairness,
@@ -87,6 +93,7 @@ struct Site {
     limit.rate = base::Rate::per_second(rate);
     limit.burst = Tokens::whole(burst);
     limit.fairness = fairness;
+    limit.stated.fairness = fairness == bucket::Fairness::kProportional;
     limit.spread = bucket::Spread::kYes;
     limit.queue.max_wait = base::seconds(5);
     world.declare(limit);

@@ -85,6 +85,31 @@ TEST_CASE("shares follow load, sizes follow rates") {
         doctest::Approx(one.targets.at(kA).rate.as_double()).epsilon(0.001));
 }
 
+TEST_CASE("a stated factor bounds each step, but not from 0 or after a change") {
+  bucket::LimitSpec spec = limit();
+  spec.sizing.growth = 1100;
+  Reports reports{{kA, asks(700)}, {kB, asks(50)}};
+  const base::TimePoint now(base::seconds(10));
+  const auto next = [&](std::int64_t of_a, bool settles = false) {
+    const Ledger ledger = ledger_of({{kA, of_a, of_a}, {kB, kRate - of_a, kRate - of_a}});
+    const PlanInput in{
+        .spec = spec, .ledger = ledger, .reports = reports, .now = now, .settles = settles};
+    SharePlan made = plan_shares(in);
+    bound_steps(made, in);
+    const Tokens of_b = after(ledger, plan_steps({}, ledger, ShardTime(0), made, {}), kB);
+    return std::pair(made.targets.at(kA).size.floor(), of_b.floor());
+  };
+  CHECK(next(200) == std::pair(220L, 780L));
+  CHECK(next(0) == std::pair(50L, 950L));
+  CHECK(next(200, true).first >= 700);
+  reports.at(kA).stepped = now - base::milliseconds(100);
+  CHECK(next(200) == std::pair(200L, 800L));
+
+  spec = limit();
+  spec.stated.shrink = true;
+  CHECK(next(200).second == 560);
+}
+
 TEST_CASE("one large request does not take all of a deep limit from the other nodes") {
   const auto idle_node_keeps = [](std::int64_t rate, std::int64_t burst, std::int64_t load) {
     bucket::LimitSpec spec = limit();

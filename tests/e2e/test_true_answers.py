@@ -1,0 +1,55 @@
+"""`explain`, `top`, `events` and other commands state only causes that their own figures bear out."""
+
+import json
+import subprocess
+from pathlib import Path
+
+from lib.decisions import decided
+from lib.nodes import BRIGADE, Node, cluster
+
+
+def declare(node: Node, *limits: str) -> None:
+    node.cli("limit", "apply", "-", stdin=f"limits: [{', '.join(limits)}]")
+
+
+def test_explain_names_the_key_that_refused_and_folds_untouched_limits() -> None:
+    with cluster(1, "--shards", "1") as (node,):
+        declare(node, "{name: org, per: key, rate: 100/h}", "{name: apikey, per: key, rate: 1/h}", "{name: bill, per: key, window: month, burst: 9}",
+                "{name: private, per: key, rate: 1/h, keep_keys: false}")
+        for limit, customer in (("apikey", "acme"), ("private", "globex")):
+            both = {"all": [{"limit": "org", "key": customer}, {"limit": limit, "key": "k-7731"}]}
+            assert [decided(node, both)[0] for _ in range(2)] == [200, 429]
+        text = node.cli("explain", "--key", "acme")
+        assert "by apikey, key k-7731, in the same request: too few tokens" in text
+        assert text.endswith("no refusal in: apikey, bill, private\n") and "apikey, key acme" not in text
+        assert "by private in the same request" in node.cli("explain", "org", "--key", "globex")
+
+
+def test_a_refusal_names_its_priority(shared_nodes: list[Node]) -> None:
+    node = shared_nodes[0]
+    declare(node, "{name: ranked, rate: 500/h, burst: 500, priorities: {batch: 0.5}}")
+    cause = "the cost is more than the priority batch may take"
+    assert cause in node.run("acquire", "ranked", "--cost", "260", "--priority", "batch")[1]
+    assert cause in node.cli("explain", "ranked")
+
+
+def test_signups_and_imports_neither_erase_the_audit_log_nor_create_limits() -> None:
+    with cluster(1, "--shards", "1") as (node,):
+        declare(node, *(f"{{name: l{i}, per: key, rate: 5/m, plans: {{pro: {{rate: 50/m}}}}}}" for i in range(7)))
+        for customer in range(8):
+            node.cli("plan", "set", f"c{customer}", "pro")
+        assert any(one["limit"] == "l0" and not one.get("key") for one in json.loads(node.cli("events", "--json"))["events"])
+        node.cli("plan", "import", "-", stdin="key,plan\nacme,pro\nglobex,pro\n")
+        assert "plans set for 2 keys" in node.cli("top", "--once")
+        assert "from          a plan set by " in node.cli("explain", "l0", "--key", "acme")
+        with subprocess.Popen([BRIGADE, "events", "--node", node.http], stdout=subprocess.PIPE, stderr=subprocess.PIPE) as piped:
+            piped.stdout.close()
+            assert piped.stderr.read() == b""
+
+
+def test_a_second_token_is_not_called_a_user(tmp_path: Path) -> None:
+    def new(*flags: str) -> str:
+        return subprocess.run([BRIGADE, "user", "new", "shop", "--file", tmp_path / "users.yaml", *flags], capture_output=True, text=True, check=True).stderr
+
+    assert new("--may", "decide").startswith("Added the user shop")
+    assert new().startswith("Added a token of the user shop")
