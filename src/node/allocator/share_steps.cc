@@ -147,7 +147,7 @@ void match_rooms(const LedgerId& id, const Ledger& ledger, const std::vector<Ste
 void bound_steps(SharePlan& plan, const PlanInput& in) {
   const bucket::LimitSpec& spec = in.spec;
   plan.is_bounded = (spec.states_growth() || spec.states_shrink()) && !in.settles &&
-                    !plan.lacks_exactly() && in_pool(in.ledger) >= Rate{};
+                    !plan.targets.empty() && !plan.lacks_exactly() && in_pool(in.ledger) >= Rate{};
   if (!plan.is_bounded) {
     return;
   }
