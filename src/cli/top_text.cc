@@ -331,10 +331,13 @@ std::string happened_text(const json& event) {
     return to + " changed";  // "22 more limits"
   }
   const std::string key = text_at(event, "key");
+  const bool is_act =
+      std::ranges::any_of(std::array{"reset", "unban", "plans set", "imported", "credit"},
+                          [&](const char* act) { return to.starts_with(act); });
   return limit + (key.empty() ? "" : " key " + shown_key(key)) +
          (member.empty() ? "" : " on " + member) + ": " +
          (to.empty()     ? "gone, was " + from
-          : from.empty() ? (to.starts_with("reset") || to.starts_with("unban") ? to : "new, " + to)
+          : from.empty() ? (is_act ? to : "new, " + to)
                          : from + " -> " + to);
 }
 
