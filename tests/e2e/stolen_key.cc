@@ -29,7 +29,8 @@ constexpr gossip::Incarnation kLater = gossip::Incarnation::of_start(9);
 constexpr int kSamples = 20;  // of each kind
 
 base::Bytes meta_of(bool guest) {
-  return wire::encode(node::MemberMeta{.cluster_version = node::kNewestVersion, .guest = guest});
+  return wire::encode(node::MemberMeta{.cluster_version = node::kNewestVersion, .guest = guest})
+      .value();
 }
 
 class Thief final : public app::PeerInbox {

@@ -45,7 +45,7 @@ def known_to(node: Node) -> dict[str, Any]:
 
 def steal(keys: str, node: Node) -> set[str]:
     done = subprocess.run([STOLEN_KEY, keys, f"{HOST}:{node.ports['peer']}"], check=True, stdout=subprocess.PIPE, text=True, timeout=3 * PATIENCE)
-    return set(done.stdout.splitlines())
+    return {line for line in done.stdout.splitlines() if not line.startswith("[")}  # without its log
 
 
 def test_no_message_under_a_guest_key_administers_or_reads_a_bill(files: tuple[str, str]) -> None:

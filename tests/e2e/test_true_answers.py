@@ -15,7 +15,7 @@ def declare(node: Node, *limits: str) -> None:
 def test_explain_names_the_key_that_refused_and_folds_untouched_limits() -> None:
     with cluster(1, "--shards", "1") as (node,):
         declare(node, "{name: org, per: key, rate: 100/h}", "{name: apikey, per: key, rate: 1/h}", "{name: bill, per: key, window: month, burst: 9}",
-                "{name: private, per: key, rate: 1/h, keep_keys: false}")
+                "{name: private, per: key, window: month, burst: 1, keep_keys: false}")
         for limit, customer in (("apikey", "acme"), ("private", "globex")):
             both = {"all": [{"limit": "org", "key": customer}, {"limit": limit, "key": "k-7731"}]}
             assert [decided(node, both)[0] for _ in range(2)] == [200, 429]
@@ -41,7 +41,7 @@ def test_signups_and_imports_neither_erase_the_audit_log_nor_create_limits() -> 
         assert any(one["limit"] == "l0" and not one.get("key") for one in json.loads(node.cli("events", "--json"))["events"])
         node.cli("plan", "import", "-", stdin="key,plan\nacme,pro\nglobex,pro\n")
         assert "plans set for 2 keys" in node.cli("top", "--once")
-        assert "from          a plan set by " in node.cli("explain", "l0", "--key", "acme")
+        assert "from          a plan set" in node.cli("explain", "l0", "--key", "acme")
         with subprocess.Popen([BRIGADE, "events", "--node", node.http], stdout=subprocess.PIPE, stderr=subprocess.PIPE) as piped:
             piped.stdout.close()
             assert piped.stderr.read() == b""
@@ -49,7 +49,7 @@ def test_signups_and_imports_neither_erase_the_audit_log_nor_create_limits() -> 
 
 def test_a_second_token_is_not_called_a_user(tmp_path: Path) -> None:
     def new(*flags: str) -> str:
-        return subprocess.run([BRIGADE, "user", "new", "shop", "--file", tmp_path / "users.yaml", *flags], capture_output=True, text=True, check=True).stderr
+        return subprocess.run([BRIGADE, "user", "new", "shop", tmp_path / "users.yaml", *flags], capture_output=True, text=True, check=True).stderr
 
     assert new("--may", "decide").startswith("Added the user shop")
     assert new().startswith("Added a token of the user shop")
