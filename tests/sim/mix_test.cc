@@ -21,7 +21,7 @@ std::set<std::string> fields_of(const bucket::LimitSpec& spec, bool all) {
                priorities, queue, shadow, window, window_start, sliding, charges, frees,
                unused_keep, max_keys, keys, in_flight, hold, adapt, ban, max_pause, plans, match,
                keep_keys, overage, notify_at, count_all, regional, protect, client_reset,
-               keep_in_memory, slow_below_one, charges_excess, exempt, plan] = spec;
+               keep_in_memory, slow_below_one, charges_excess, stated, exempt, plan] = spec;
   CHECK_FALSE((exempt || plan != 0));               // only a key's policy has these
   CHECK_FALSE(unused_keep);                         // only a stored limit has it
   CHECK_FALSE((slow_below_one || charges_excess));  // nodes set them
@@ -42,11 +42,12 @@ std::set<std::string> fields_of(const bucket::LimitSpec& spec, bool all) {
   FIELD(sizing) FIELD(lend) FIELD(fairness) FIELD(priorities) FIELD(queue) FIELD(shadow)
   FIELD(window) FIELD(window_start) FIELD(charges) FIELD(max_keys)
   FIELD(keys) FIELD(in_flight) FIELD(hold) FIELD(adapt) FIELD(ban) FIELD(plans) FIELD(match)
+  FIELD(stated)
   FIELD(keep_keys) FIELD(overage) FIELD(notify_at) FIELD(count_all) FIELD(regional) FIELD(protect)
   FIELD(max_pause) FIELD(client_reset) FIELD(sliding) FIELD(keep_in_memory) FIELD(frees)
   // clang-format on
 #undef FIELD
-                          return names;
+                              return names;
 }
 
 TEST_CASE("the seeds draw every feature, and every field of a limit") {

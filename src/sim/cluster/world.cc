@@ -243,16 +243,17 @@ void World::perform(Machine& machine, node::Actions& actions, Instant now) {
     }
     note_traffic(machine, send);
     checkers_->sent(machine, send);
+    const auto is_host = [&](const auto& one) { return one->id == send.to && !one->guest; };
+    if (machine.guest && std::ranges::any_of(machines_, is_host) &&
+        !node::admit_from_guest(send.message)) {
+      checkers_->fail("a host drops a guest's message of kind " +
+                      std::to_string(send.message.index()));
+    }
     const auto* const requests = std::get_if<node::DecisionRequests>(&send.message);
     const std::size_t parts = requests != nullptr ? requests->all.size() : 1;
     deliver(
         machine.id, send.to, Kind::kNode,
-        [this, from = machine.id, of_guest = machine.guest, message = std::move(send.message)](
-            Machine& to, Instant when) mutable {
-          if (of_guest && !to.guest && !node::admit_from_guest(message)) {
-            checkers_->fail("a host drops a guest's message of kind " +
-                            std::to_string(message.index()));
-          }
+        [this, from = machine.id, message = std::move(send.message)](Machine& to, Instant when) {
           to.node->received(from, message, when);
           checkers_->reservations().received(to, message);
         },

@@ -84,6 +84,7 @@ void set_sharing(LimitSpec& spec, const Fields& limit) {
   }
   if (limit.has("growth")) {
     spec.sizing.growth = static_cast<bucket::Permille>(limit.number("growth"));
+    spec.stated.shrink = true;
   }
   spec.sizing.predict = limit.has("predict");
   spec.fairness = limit.has("fairness") ? bucket::Fairness::kMaxMin : spec.fairness;
