@@ -20,6 +20,7 @@ include(room)
 enable_testing()
 add_subdirectory(schema)
 add_subdirectory(src)
+add_subdirectory(sim)
 add_subdirectory(tests)
 # Its programs count allocations by operators of their own, which a sanitizer has too.
 if(NOT BRIGADE_SANITIZE)

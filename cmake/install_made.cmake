@@ -31,7 +31,7 @@ foreach(page ${pages} ${others})
   string(REPLACE "](${top}../" "](${top}" text "${text}")
   string(REPLACE "](${top}docs/" "](${top}" text "${text}")
   string(REGEX REPLACE "]\\(${top}deploy/(alerts.yml|grafana.json)" "](${top}\\1" text "${text}")
-  string(REGEX REPLACE "\\[([^]]*)]\\(${top}src/[^)]*\\)" "\\1" text "${text}") # the source is not installed
+  string(REGEX REPLACE "\\[([^]]*)]\\(${top}(src|sim)/[^)]*\\)" "\\1" text "${text}") # the source is not installed
   if(EXISTS ${root}/share/doc/brigade/${place})
     file(WRITE ${root}/share/doc/brigade/${place} "${text}")
   endif()

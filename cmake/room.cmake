@@ -3,7 +3,7 @@ function(brigade_together target)
   set_target_properties(${target} PROPERTIES UNITY_BUILD ${BRIGADE_UNITY} UNITY_BUILD_BATCH_SIZE 0)
 endfunction()
 
-# brigade_room(NAME SOURCES ... [HOT sources ...] [DEPS rooms and libraries ...]): one static library per folder of src/.
+# brigade_room(NAME SOURCES ... [HOT sources ...] [DEPS rooms and libraries ...]): one static library per folder of src/ or sim/.
 # HOT: sources that requests pass through. A release compiles them with -O2, together and apart from the others;
 # not vectorized, because a load of two fields that were just stored one by one stalls the processor.
 function(brigade_room name)

@@ -1,4 +1,4 @@
-# Mirrors src/. End-to-end tests with real processes are scripts under e2e/, run by scripts/test.
+# Mirrors src/ and sim/. End-to-end tests with real processes are scripts under e2e/, run by scripts/test.
 # Tests take longer to compile than to run: what they call is optimised, they are not.
 add_compile_options(-O0)
 if(BRIGADE_SANITIZE)

@@ -7,7 +7,7 @@ import links
 from common import ROOT, report, sources
 
 PROTOCOL = "docs/internals/protocol"  # the folder of its pages, and with .md their index
-FOLDERS = ("src", "schema", "tests", "bench", "fuzz", "scripts", "cmake", "docs")
+FOLDERS = ("src", "sim", "schema", "tests", "bench", "fuzz", "scripts", "cmake", "docs")
 SUFFIXES = (".h", ".cc", ".capnp", ".py", ".cmake", ".txt", ".md", "")
 
 DEFINED = re.compile(r"^(?:#+ (\d+(?:\.\d+)?)\b|(?:\| |\* \*\*)([A-Z]\d+)(?: \||\.\*\*))", re.M)
@@ -67,7 +67,7 @@ def violations(root=ROOT):
     for name in unknown_bugs(protocol, (root / BUGS).read_text()):
         found.append(f"{PROTOCOL}: no injected bug is named {name}: see {BUGS}")
     rows = re.findall(r"^\| `([a-z-]+)` \|", (root / "docs/reference/guarantee.md").read_text(), re.M)
-    for path in sorted(root.glob("src/sim/model/*.cc")):
+    for path in sorted(root.glob("sim/model/*.cc")):
         for row in re.findall(r'\b(?:excused|may_exceed)\(\s*"([^"]*)"|(?<!::)\bmay_forget\(', path.read_text()):
             if row not in rows:
                 found.append(f"{path.relative_to(root)}: an excess needs a row of docs/reference/guarantee.md, and '{row}' is none")

@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-FOLDERS = ("src", "tests", "bench", "fuzz")
+FOLDERS = ("src", "sim", "tests", "bench", "fuzz")
 LAST_RELEASE = "358eb475"
 
 
@@ -25,8 +25,9 @@ def git(*words):
 
 
 def changed(*patterns):
-    """Files that match and changed since the commit CHECK_BASE, else since the last release; None when git does not know."""
-    names = git("diff", "--name-only", "--diff-filter=d", os.environ.get("CHECK_BASE") or LAST_RELEASE, "--", *patterns)
+    """Files that match and changed since the commit CHECK_BASE, else since the last release; None when git does not know.
+    A file that was only moved has not changed."""
+    names = git("diff", "--name-only", "--find-renames=100%", "--diff-filter=dr", os.environ.get("CHECK_BASE") or LAST_RELEASE, "--", *patterns)
     if names is None or git("rev-parse", "--show-toplevel") != str(ROOT):
         return None
     return names.splitlines() + git("ls-files", "--others", "--exclude-standard", "--", *patterns).splitlines()

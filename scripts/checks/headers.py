@@ -21,8 +21,8 @@ def compile_alone(header, version):
 
 
 def main():
-    headers = only_changed([str(h.relative_to(ROOT)) for h in sources(suffixes=(".h",), folders=("src",))])
-    headers += sorted(set(changed("src/*.cc") or ()) - {"src/program/main.cc"})  # which every build compiles alone
+    headers = only_changed([str(h.relative_to(ROOT)) for h in sources(suffixes=(".h",), folders=("src", "sim"))])
+    headers += sorted(set(changed("src/*.cc", "sim/*.cc") or ()) - {"src/program/main.cc"})  # which every build compiles alone
     generate_schema_headers()
     version = output_of("g++", "--version")
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:

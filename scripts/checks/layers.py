@@ -110,7 +110,7 @@ def in_room(path):
 
 
 def allowed(here, target):
-    """Whether a file of one folder may include one of another; both below src/."""
+    """Whether a file of one folder may include one of another; both as an #include names them."""
     if here[0] == "node" and here[1] != "features" and target[:2] == ["node", "features"]:
         if "/".join(target[3:]) not in DOORS.get(target[2], "").split():
             return False
@@ -127,8 +127,8 @@ def allowed(here, target):
 
 def violations(root=ROOT):
     found = []
-    for path in sources(folders=("src",), root=root):
-        here = path.relative_to(root / "src").parts
+    for path in sources(folders=("src", "sim"), root=root):
+        here = path.relative_to(root / "src" if path.is_relative_to(root / "src") else root).parts
         room = here[0]
         for number, line in enumerate(path.read_text().splitlines(), 1):
             place = f"{path.relative_to(root)}:{number}"

@@ -50,8 +50,13 @@ def rows(list_name: str) -> list[list[str]]:
     return [line.split() for line in lines if line.strip() and not line.startswith("#")]
 
 
+def present_name(released: str) -> str:
+    """old_files.txt has the names of the release, whose simulator was in src/."""
+    return re.sub(r"^src/sim/", "sim/", released)
+
+
 def new_files(*languages: str) -> list[str]:
-    old = {row[0] for row in rows("old_files.txt") + rows("moved_files.txt")}
+    old = {present_name(row[0]) for row in rows("old_files.txt") + rows("moved_files.txt")}
     return [name for name in all_files() if name not in old and language(name) in languages]
 
 

@@ -10,7 +10,7 @@ from common import ROOT, report, sources
 
 FILE_MAX, TEST_FILE_MAX, FUNCTION_MAX, COLUMNS_MAX, PARAMETERS_MAX = 600, 800, 70, 100, 5
 CLASS_MAX = 1000
-LARGER_CLASSES = {"src/sim/cluster/World": 1200, "src/gossip/State": 1100}
+LARGER_CLASSES = {"sim/cluster/World": 1200, "src/gossip/State": 1100}
 MEMBER_FUNCTION = re.compile(r"^(?=[^\s/#])[^\n(=]*?\b([A-Z]\w*)::[~\w]+\(.*?(?:^\}|\{\}$|= default;)", re.M | re.S)
 
 

@@ -5,7 +5,7 @@ from tidy_new import violations
 
 
 def main():
-    names = changed("src/*.cc", "src/*.h")
+    names = changed("src/*.cc", "src/*.h", "sim/*.cc", "sim/*.h")
     if names is None:
         skipped("tidy", "git does not know which old files have changed")
     report("tidy", violations(sorted(set(names or ()) - set(new_files("c++")))))

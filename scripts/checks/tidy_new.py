@@ -90,11 +90,11 @@ def rooms_of(names: list[str], depth: int = 2) -> list[list[str]]:
 
 
 def units_of(names: list[str]) -> list[list[str]]:
-    """Joins the small rooms of src/, and those of tests/. The largest unit comes first."""
+    """Joins the small rooms of src/, those of sim/, and those of tests/. The largest unit comes first."""
     units: dict[str, list[str]] = {}
     for room in rooms_of(names):
         top = Path(room[0]).parts[0]
-        joined = len(room) < SMALL_ROOM and top in ("src", "tests") and not room[0].startswith("tests/e2e/")
+        joined = len(room) < SMALL_ROOM and top in ("src", "sim", "tests") and not room[0].startswith("tests/e2e/")
         units.setdefault(top if joined else room[0], []).extend(room)
     return sorted(units.values(), key=len, reverse=True)
 

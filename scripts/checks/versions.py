@@ -20,7 +20,7 @@ MANIFESTS = {
 # A package's file, an image's tag, or a Maven dependency.
 IN_PAGES = r"\bbrigade(?:[-_]client|-chart|-sidecar)?(?:[-_:]|</artifactId><version>)"
 HISTORY = ("CHANGELOG.md", "docs/reference/operations.md")
-PRODUCT = ("src", "schema", "clients", "deploy")
+PRODUCT = ("src", "sim", "schema", "clients", "deploy")
 
 
 def project_version(cmake_lists: str) -> str:

@@ -38,7 +38,7 @@ def test_a_windows_clone_has_the_same_bytes(tmp_path: Path) -> None:
 
 
 def test_a_new_version_must_reach_every_package(tmp_path: Path) -> None:
-    tree = repository(tmp_path, [name for name in all_files() if not name.startswith(("src/", "tests/"))])
+    tree = repository(tmp_path, [name for name in all_files() if not name.startswith(("src/", "sim/", "tests/"))])
 
     def check(*words: str) -> str:
         done = subprocess.run([sys.executable, "scripts/checks/versions.py", *words], cwd=tree, capture_output=True, text=True, check=False)

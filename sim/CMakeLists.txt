@@ -1,3 +1,6 @@
+# The simulator is no part of the product. Its includes begin with "sim/", which the sources of src/ cannot reach.
+include_directories(${CMAKE_SOURCE_DIR})
+
 # Conformance transcripts of the consensus core.
 add_executable(raft-transcripts
   transcripts/datadriven.cc
