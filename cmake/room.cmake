@@ -3,6 +3,15 @@ function(brigade_together target)
   set_target_properties(${target} PROPERTIES UNITY_BUILD ${BRIGADE_UNITY} UNITY_BUILD_BATCH_SIZE 0)
 endfunction()
 
+# brigade_in_batches(TARGET COUNT): its sources are compiled as COUNT units, each of sources that are listed next to each other.
+function(brigade_in_batches target count)
+  get_target_property(sources ${target} SOURCES)
+  list(FILTER sources INCLUDE REGEX "\\.cc$")
+  list(LENGTH sources length)
+  math(EXPR size "(${length} + ${count} - 1) / ${count}")
+  set_target_properties(${target} PROPERTIES UNITY_BUILD_BATCH_SIZE ${size})
+endfunction()
+
 # brigade_room(NAME SOURCES ... [HOT sources ...] [DEPS rooms and libraries ...]): one static library per folder of src/ or sim/.
 # HOT: sources that requests pass through. A release compiles them with -O2, together and apart from the others;
 # not vectorized, because a load of two fields that were just stored one by one stalls the processor.

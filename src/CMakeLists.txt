@@ -3,6 +3,17 @@
 foreach(room cli app api envoy node wire legacy net storage gossip raft bucket adapt secure access host base forecast recording zones program)
   add_subdirectory(${room})
 endforeach()
+# With four compilers or more, the largest units would set the build's time. With fewer, batches only add work: each reads the
+# headers again. What is released stays whole: without link-time optimisation (arm64, the Dockerfile) no call is inlined from one
+# batch into another, and the program and its profile must not depend on the machine that builds them.
+if(compilers GREATER_EQUAL 4 AND NOT BRIGADE_STATIC)
+  brigade_in_batches(brigade_api 3)
+  brigade_in_batches(brigade_node 3)
+  if(TARGET brigade_node_hot)
+    brigade_in_batches(brigade_node_hot 2)
+    brigade_in_batches(brigade_wire_hot 2)
+  endif()
+endif()
 # Sanitizers make these twice as slow to compile, and tests run them for a moment only.
 if(BRIGADE_SANITIZE)
   foreach(room program cli app api envoy net storage secure access host)
