@@ -1,4 +1,4 @@
-// Converts a data directory of release b7c2029 at the start (docs/reference/upgrading-0.1.md).
+// Converts a data directory of release b7c2029 at the start (protocol 8.7).
 #pragma once
 
 #include <string>
