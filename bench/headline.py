@@ -1,30 +1,9 @@
-"""The figures that the README repeats: those of its first screen, and the items of a list."""
-from figures import Figures, amount, baseline
-from modest_rows import ANY, OWNER
+"""The figures that the README repeats: those of its first screen, and the table beside Redis."""
+from figures import Figures, amount, baseline, table
+from measure import Line
+from modest_rows import OWNER
 from tables import SINGLE, keyed
-from web_rows import BUSY, LATENCY, QUIET, SERVERS, WHOLE
-
-
-def many_keys(figures: Figures) -> str:
-    rate, quota, shared = ([f"{line.ratio:.1f}" for line in keyed(figures, limit, SINGLE)]
-                           for limit in ("100/m", "10,000 a day", "shared 10,000 a day"))
-    return (f"**At full load,** with `100/m` for each of a million keys, three nodes together use {rate[0]} times the CPU of one unreplicated Redis\n"
-            f"  with a Lua script. That is with Brigade's clients; with others it is {rate[1]} times. "
-            f"A daily quota, which is exact, takes {quota[0]} times, or {shared[0]} with `mode: shared`.")
-
-
-def modest_rate(figures: Figures) -> str:
-    owner, anywhere = (figures.line("modest-rate", f"100/m, {where}: CPU").ratio for where in (OWNER, ANY))
-    median = ("modest-rate", f"100/m, {OWNER}: p50")
-    return (f"**At 2,000 requests a second,** the nodes use {owner:.1f} times the CPU of Redis, or {anywhere:.1f} with other clients.\n"
-            f"  The median decision takes {figures.ours(*median)} (Redis: {figures.theirs(*median)}).")
-
-
-def paid(figures: Figures) -> str:
-    durable, plain = (figures.line("paid", f"a paid request, {SINGLE}: CPU, beside {kind} Redis").ratio for kind in ("durable", "plain"))
-    median = ("modest-rate", f"a paid request*, {OWNER}: p50")
-    return (f"**An exactly billed request** takes {durable:.1f} times the CPU of durable Redis at full load, and {plain:.1f} times that of plain Redis.\n"
-            f"  At 2,000 a second, its median is {figures.ours(*median)} (durable Redis: {figures.theirs(*median)}).")
+from web_rows import LATENCY, QUIET, SERVERS
 
 
 def traces(figures: Figures) -> str:
@@ -36,17 +15,23 @@ def traces(figures: Figures) -> str:
             "[Burstier traffic gets less](docs/reference/benchmarks.md#utilisation).")
 
 
-def web(figures: Figures) -> str:
-    def at(rate: int) -> str:
-        servers, whole, latency = (figures.line("web", f"100/m, {rate} a second, FastAPI: {what}") for what in (SERVERS, WHOLE, LATENCY))
-        return (f"three nodes use {amount(servers.ours, '%')} of a core, {amount(servers.ratio)} times as much as Redis.\n"
-                f"  Counting the application on both sides, it is {whole.ratio:.1f} times. The median request takes {amount(latency.ours, 'ms')} longer "
-                f"than without a limiter (Redis: {amount(baseline(latency), 'ms')}).")
+def beside_redis(figures: Figures) -> str:
+    def both(line: Line) -> list[str]:
+        return [amount(line.ours, line.unit), amount(baseline(line), line.unit)]
 
-    return (f"* **At {QUIET} requests a second** to a FastAPI application with `100/m`, {at(QUIET)}\n"
-            f"* **At {BUSY} a second,** {at(BUSY)}")
+    def web(what: str) -> list[str]:
+        return both(figures.line("web", f"100/m, {QUIET} a second, FastAPI: {what}"))
+
+    def modest(case: str) -> list[str]:
+        return [cell for what in ("CPU", "p50") for cell in both(figures.line("modest-rate", f"{case}, {OWNER}: {what}"))]
+
+    return table(["load", "CPU", "Redis's CPU", "median latency", "Redis's latency"],
+                 [[f"`100/m` in FastAPI, {QUIET} requests/s", *web(SERVERS), *web(LATENCY)],
+                  ["`100/m`, 2,000 requests/s", *modest("100/m")],
+                  ["`100/m`, full load", *both(keyed(figures, "100/m", SINGLE)[0]), "", ""],
+                  ["An exact quota, 2,000 requests/s", *modest("10,000 a day")],
+                  ["With a rate too, beside durable Redis", *modest("a paid request*")]])
 
 
-ITEMS = [many_keys, modest_rate, paid]
-# By the name of their mark. Each needs one row, so `--write ROW` can renew it alone.
-BLOCKS = {"traces": traces, "web-headline": web}
+# By the name of their mark.
+BLOCKS = {"traces": traces, "headline": beside_redis}

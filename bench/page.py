@@ -38,7 +38,7 @@ FLAGS = {
     "guests": "",
 }
 PAGE, README = "docs/reference/benchmarks.md", "README.md"
-MARKS = {PAGE: ["setting", *TABLES], README: [*headline.BLOCKS, "headline"]}
+MARKS = {PAGE: ["setting", *TABLES], README: list(headline.BLOCKS)}
 WRITTEN = [*MARKS, *(f"docs/reference/{name}" for name in CHARTS)]
 UNMEASURED = "This was not measured at that commit."
 BLOCK = re.compile(r"^(<!-- bench: (\S+) -->\n).*?^(<!-- /bench -->)$", re.MULTILINE | re.DOTALL)
@@ -64,20 +64,14 @@ def measured_blocks(figures: Figures, note: str = "") -> dict[str, str]:
     for name, text in headline.BLOCKS.items():
         with contextlib.suppress(NotMeasured):
             texts[name] = text(figures)
-    with contextlib.suppress(NotMeasured):
-        texts["headline"] = "\n".join(f"* {item(figures)}" for item in headline.ITEMS)
     return texts
 
 
 def blocks(figures: Figures, setting: Setting) -> dict[str, str]:
     """A table whose rows are not all measured is left out, so that no figure of another commit stays."""
-    items = []
-    for item in headline.ITEMS:
-        with contextlib.suppress(NotMeasured):
-            items.append(f"* {item(figures)}")
     return {"setting": f"Unless a table says otherwise, figures are of commit {setting.commit} with the `{setting.build}` build, "
                        f"beside Redis {setting.redis}. The machine had {setting.machine}.",
-            "headline": "\n".join(items), **dict.fromkeys(headline.BLOCKS, UNMEASURED),
+            **dict.fromkeys(headline.BLOCKS, UNMEASURED),
             **{name: f"{commands(rows)}\n\n{UNMEASURED}" for name, (rows, _) in TABLES.items()}, **measured_blocks(figures)}
 
 
