@@ -5,7 +5,8 @@ brigade_room(gossip
     bootstrap.cc
     bootstrap_paxos.cc
     bootstrap_messages.cc
-    guests.cc
+    guest_trust.cc
+    probe_order.cc
     messages.cc
     member_update.cc
     failure_detector.cc

@@ -16,7 +16,6 @@ Core::State::State(const Config& c, Identity who, base::Prng d, TimePoint t)
       now(t),
       self{identity.id,   identity.name,        identity.address,
            identity.meta, identity.incarnation, MemberState::kAlive},
-      is_host(!config.is_guest(self.meta)),
       digests(config, identity.id, t),
       gossiped_at(t - c.gossip_interval) {
   BRIGADE_CHECK(identity.id && !identity.name.empty() && identity.name.size() <= kNameMax);
@@ -44,7 +43,8 @@ void Core::State::on(const DatagramReceived& input) {
     drop("gossip-from-self", datagram.from);
     return;
   }
-  if (!listen_to(datagram.from, input.of_guest)) {
+  if (!trust.listen_to(datagram.from, input.of_guest)) {
+    drop("gossip-guest-as-host", datagram.from);
     return;
   }
   heed_answer(datagram);
@@ -58,7 +58,7 @@ void Core::State::on(const DatagramReceived& input) {
 }
 
 void Core::State::hear(const Digest& digest, NodeId from) {
-  if (hears_guest && !goes_to_guest(digest.id)) {
+  if (!trust.may_speak_of(digest.id)) {
     return;
   }
   if (digest.id == self.id) {
@@ -84,7 +84,7 @@ void Core::State::hear(const Digest& digest, NodeId from) {
 }
 
 void Core::State::on(const StreamRequested& input) {
-  if (!well_formed(input.message) || !listen_to(input.message.from, input.of_guest)) {
+  if (!well_formed(input.message) || !trust.listen_to(input.message.from, input.of_guest)) {
     ++stats.dropped;
     out->add(AnswerStream{input.token, message(SyncRefusal{RefusalReason::kMalformed})});
     return;
@@ -133,7 +133,6 @@ void Core::State::on(const SetMeta& input) {
     return;
   }
   self.meta = input.meta;
-  is_host = !config.is_guest(self.meta);
   // One incarnation says one thing.
   self.incarnation = self.incarnation.next();
   spread(self.id);
@@ -351,7 +350,7 @@ void Core::step(const Input& input, TimePoint now, Actions& out) {
   }
   if (state.stage != Stage::kGone) {
     std::visit([&state](const auto& in) { state.on(in); }, input);
-    state.hears_guest = false;
+    state.trust.stop_listening();
     state.run_timers();
   } else if (const auto* asked = std::get_if<StreamRequested>(&input)) {
     out.add(AnswerStream{asked->token, state.message(SyncRefusal{RefusalReason::kNotReady})});
@@ -377,10 +376,8 @@ void Core::check_invariants() const {
   BRIGADE_CHECK(!s.round || s.is_member());
   BRIGADE_CHECK(s.is_member() || s.members.peers().empty());
   BRIGADE_CHECK(s.deadline() > s.now);
-  BRIGADE_CHECK(s.order_next <= s.order.size());
   for (const auto& [id, peer] : s.members.peers()) {
-    BRIGADE_CHECK(!is_live(peer.member.state) ||
-                  std::find(s.order.begin(), s.order.end(), id) != s.order.end());
+    BRIGADE_CHECK(!is_live(peer.member.state) || s.order.contains(id));
   }
 }
 

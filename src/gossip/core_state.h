@@ -1,5 +1,5 @@
 // The core's inside, shared by core.cc (inputs and timers), member_update.cc (what is heard),
-// guests.cc (from whom), verifying.cc (whether it is true), probing.cc, dissemination.cc (gossip
+// verifying.cc (whether it is true), probing.cc, dissemination.cc (gossip
 // and piggyback) and push_pull.cc (exchanges, seeds).
 #pragma once
 
@@ -11,8 +11,11 @@
 #include "gossip/broadcast_queue.h"
 #include "gossip/core.h"
 #include "gossip/digest_table.h"
+#include "gossip/guest_trust.h"
 #include "gossip/member_table.h"
 #include "gossip/merge_rules.h"
+#include "gossip/probe_order.h"
+#include "gossip/verification.h"
 
 namespace brigade::gossip {
 
@@ -38,17 +41,6 @@ struct Relay {
   NodeId target;
   TimePoint nack_at;  // kNever once sent
   TimePoint ends;
-};
-
-// News that its subject is asked about.
-struct Verification {
-  Update update;        // Alive or Left
-  ProbeSeq seq;         // of the last ping
-  std::string address;  // where that went
-  std::uint32_t pings = 0;
-  TimePoint due;           // when the last question counts as not answered
-  bool by_stream = false;  // it came by a stream, and may be asked about by one
-  ExchangeId stream;       // that question
 };
 
 enum class Purpose : std::uint8_t {
@@ -79,6 +71,10 @@ struct MemberUpdate {
   NodeId accuser;
   const Alive* alive = nullptr;
 };
+
+inline Alive alive_of(const Member& m) {
+  return Alive{m.id, m.name, m.address, m.meta, m.incarnation};
+}
 
 // Between two push/pull exchanges, among so many live members.
 [[nodiscard]] Duration sync_interval(const Config& config, std::size_t live);
@@ -132,22 +128,12 @@ struct Core::State {
   void expire_suspicions();
   // `asked`: these members were asked for; else they are what `from` says unasked.
   void merge(const std::vector<Member>& told, NodeId from, bool asked);
+  void forget_usurper(const Alive& alive);
   void learn_gone(const Member& member);
   [[nodiscard]] Update news_of(NodeId id) const;
 
-  // guests.cc
-  // Nullopt: nothing is known of this member.
-  [[nodiscard]] std::optional<bool> is_guest(NodeId id) const;
-  [[nodiscard]] bool goes_to_guest(NodeId id) const { return is_guest(id).value_or(hears_guest); }
-  // Sets `hears_guest` for this input. False: a guest speaks in the name of a host.
-  bool listen_to(NodeId from, bool of_guest);
-  [[nodiscard]] bool believes(const Update& update) const;
-  [[nodiscard]] bool usurps_host(const Alive& alive) const;
-  void forget_usurper(const Alive& alive);
-
   // verifying.cc
   void verify(const Update& update, bool by_stream);
-  [[nodiscard]] std::string address_to_ask(NodeId id, const Verification& asked) const;
   bool ask_subject(NodeId id, Verification& asked);
   void heed_answer(const Datagram& datagram);
   void verified(NodeId id, Incarnation incarnation);
@@ -192,7 +178,6 @@ struct Core::State {
   [[nodiscard]] StreamMessage message(decltype(StreamMessage::body) body) const;
   [[nodiscard]] decltype(StreamMessage::body) answer_to(const StreamMessage& asked);
   [[nodiscard]] decltype(StreamMessage::body) answer_to_sync(NodeId from, const SyncRequest& sync);
-  [[nodiscard]] bool name_taken(NodeId from, const SyncRequest& sync) const;
   void on_reply(const Exchange& asked, const StreamMessage& answer);
   void take_reply(const Exchange& asked, const StreamMessage& answer, const SyncReply& reply);
   void expire_exchanges();
@@ -206,8 +191,6 @@ struct Core::State {
   Actions* out = nullptr;  // of the running step
 
   Member self;
-  bool is_host;
-  bool hears_guest = false;  // this host is handling what a guest has sent
   Stage stage = Stage::kStaying;
   std::uint32_t health = 0;
   Stats stats;
@@ -215,13 +198,13 @@ struct Core::State {
   BroadcastQueue broadcasts;
   DigestTable digests;
 
-  std::vector<NodeId> order;  // of probing; walked by order_next, reshuffled at its end
-  std::size_t order_next = 0;
+  ProbeOrder order;
   std::optional<ProbeRound> round;
   TimePoint probe_at = base::kNever;
   std::uint64_t last_seq = 0;
   std::map<ProbeSeq, Relay> relays;
   std::map<NodeId, Verification> verifications;
+  GuestTrust trust{config, self, members, verifications};
   TimePoint verify_at = base::kNever;  // the earliest that is due
   TimePoint catch_up_at;
 

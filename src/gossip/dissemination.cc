@@ -27,7 +27,7 @@ void Core::State::gossip_turn() {
   gossip_at = base::kNever;
   std::vector<NodeId> listeners =
       members.pick_listeners(config.fanout, now - config.gossip_to_dead, rng);
-  if (is_host && !broadcasts.empty() && members.live_guests() > 0) {
+  if (trust.is_host() && !broadcasts.empty() && members.live_guests() > 0) {
     // No guest can pass the news of one host on to another.
     const std::vector<NodeId> hosts = members.pick_hosts(config.fanout, rng);
     std::erase_if(listeners, [&](NodeId id) { return std::ranges::contains(hosts, id); });
@@ -70,7 +70,7 @@ void Core::State::tell_hosts(const Digest& own) {
 void Core::State::emit(const std::string& address, NodeId to, Datagram datagram) {
   ++stats.datagrams_sent;
   stats.bytes_sent_bound += size_bound(datagram);
-  out->add(SendDatagram{address, std::move(datagram), goes_to_guest(to)});
+  out->add(SendDatagram{address, std::move(datagram), trust.counts_as_guest(to)});
 }
 
 void Core::State::fill(Datagram& datagram, NodeId to, std::size_t most) {

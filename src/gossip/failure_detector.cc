@@ -8,13 +8,8 @@
 
 namespace brigade::gossip {
 
-// Random place among those still to come in this pass (SWIM 4.3).
 void Core::State::add_to_order(NodeId id) {
-  if (std::find(order.begin(), order.end(), id) == order.end()) {
-    const std::size_t rest = order.size() - order_next;
-    const auto place = order_next + static_cast<std::size_t>(rng.below(rest + 1));
-    order.insert(order.begin() + static_cast<std::ptrdiff_t>(place), id);
-  }
+  order.add(id, rng);
   if (probe_at == base::kNever && !round && stage == Stage::kStaying) {
     // Nodes that start together should not probe together.
     probe_at = now + rng.between(Duration{1}, config.probe_interval);
@@ -23,25 +18,12 @@ void Core::State::add_to_order(NodeId id) {
 
 NodeId Core::State::next_target() {
   // Only hosts can tell a host that another has failed, so every second probe is for them.
-  if (is_host && stats.probes % 2 == 1 && members.live_guests() > 0) {
+  if (trust.is_host() && stats.probes % 2 == 1 && members.live_guests() > 0) {
     if (const std::vector<NodeId> host = members.pick_hosts(1, rng); !host.empty()) {
       return host.front();
     }
   }
-  // Each pass drops who is not live any more; a second one starts with the survivors.
-  for (int pass = 0; pass < 2; ++pass) {
-    while (order_next < order.size()) {
-      const NodeId id = order[order_next++];
-      const Peer* peer = members.find(id);
-      if (peer != nullptr && is_live(peer->member.state)) {
-        return id;
-      }
-    }
-    order = members.live();
-    rng.shuffle(order);
-    order_next = 0;
-  }
-  return {};
+  return order.next(members, rng);
 }
 
 void Core::State::probe_turn() {
@@ -80,8 +62,8 @@ void Core::State::widen_probe() {
     return;
   }
   const std::string address = target->member.address;
-  round->helpers =
-      members.pick_alive(config.indirect_probes, round->target, rng, is_host && !target->guest);
+  round->helpers = members.pick_alive(config.indirect_probes, round->target, rng,
+                                      trust.is_host() && !target->guest);
   for (const NodeId id : round->helpers) {
     send(members.find(id)->member.address, id, PingRequest{round->seq, round->target, address});
   }
@@ -172,7 +154,7 @@ void Core::State::answer(const DatagramReceived& input, const Ack& ack) {
     if (from == round->target) {
       probe_succeeded();
     } else if (round->widens == base::kNever && members.find(from) != nullptr &&
-               (!hears_guest || goes_to_guest(round->target))) {
+               trust.may_speak_of(round->target)) {
       COVERED("a helper vouches for a member that we do not reach");
       probe_succeeded();
     }

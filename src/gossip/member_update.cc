@@ -34,14 +34,24 @@ bool describes(const Alive& alive, const Member& member) {
   return alive.name == member.name && alive.address == member.address && alive.meta == member.meta;
 }
 
-Alive alive_of(const Member& m) {
-  return Alive{m.id, m.name, m.address, m.meta, m.incarnation};
+Update update_of(const Member& member, NodeId accuser) {
+  switch (member.state) {
+    case MemberState::kAlive:
+      break;
+    case MemberState::kSuspect:
+      return Suspect{member.id, member.incarnation, accuser};
+    case MemberState::kDead:
+      return Dead{member.id, member.incarnation, accuser};
+    case MemberState::kLeft:
+      return Left{member.id, member.incarnation};
+  }
+  return alive_of(member);
 }
 
 }  // namespace
 
 void Core::State::hear(const Update& update, bool by_stream) {
-  if (!believes(update)) {
+  if (!trust.believes(update)) {
     return;
   }
   MemberUpdate news = std::visit(Reading{}, update);
@@ -71,6 +81,18 @@ void Core::State::hear(const Update& update, bool by_stream) {
     }
   }
   hear_of_peer(news);
+}
+
+// A guest may have claimed the id of a host before this node has heard of that host.
+void Core::State::forget_usurper(const Alive& alive) {
+  if (!trust.is_host() || !trust.is_guest(alive.id).value_or(false) ||
+      config.is_guest(alive.meta)) {
+    return;
+  }
+  verifications.erase(alive.id);
+  if (members.find(alive.id) != nullptr) {
+    forget(alive.id);
+  }
 }
 
 void Core::State::hear_of_self(const MemberUpdate& news) {
@@ -110,7 +132,8 @@ void Core::State::hear_of_peer(const MemberUpdate& news) {
   }
   const auto state = peer == nullptr ? std::nullopt : std::optional(peer->member.state);
   const MergeRule ruling = rule(state, news.state, relation);
-  if (ruling.verdict == Verdict::kAdopt && news.alive != nullptr && usurps_host(*news.alive)) {
+  if (ruling.verdict == Verdict::kAdopt && news.alive != nullptr &&
+      trust.usurps_host(*news.alive)) {
     drop("gossip-guest-as-host", news.id);
   } else if (ruling.verdict == Verdict::kAdopt) {
     adopt(peer, news, ruling.next);
@@ -152,14 +175,15 @@ void Core::State::adopt(Peer* peer, const MemberUpdate& news, MemberState next) 
   peer->accuser = news.accuser;
   next = peer->guest && next == MemberState::kDead ? MemberState::kLeft : next;
   if (next == MemberState::kSuspect) {
-    const std::size_t judges = live_count() - (is_host && !peer->guest ? members.live_guests() : 0);
+    const std::size_t judges =
+        live_count() - (trust.is_host() && !peer->guest ? members.live_guests() : 0);
     members.set_suspect(*peer, Suspicion(suspicion_bounds(config, judges), news.accuser, now), now);
   } else {
     members.set_state(*peer, next, now);
   }
   if (!is_live(next)) {
     forget_at = std::min(forget_at, forgotten_at(*peer, config));
-    if (!peer->guest && stage == Stage::kStaying && !is_host) {
+    if (!peer->guest && stage == Stage::kStaying && !trust.is_host()) {
       seek_at = std::min(seek_at, now + config.join_retry);  // a host that returns calls no guest
     }
   } else if (before && !is_live(*before)) {
@@ -183,7 +207,7 @@ void Core::State::succeed_at_address(const Member& member) {
   for (const NodeId id : members.live()) {
     const Member& other = members.find(id)->member;
     const bool is_usurper =
-        other.name == member.name && goes_to_guest(id) && !goes_to_guest(member.id);
+        other.name == member.name && trust.counts_as_guest(id) && !trust.counts_as_guest(member.id);
     if (id != member.id && (other.address == member.address || is_usurper)) {
       gone.push_back({id, MemberState::kDead, other.incarnation, self.id, nullptr});
     }
@@ -286,20 +310,8 @@ void Core::State::merge(const std::vector<Member>& told, NodeId from, bool asked
 }
 
 Update Core::State::news_of(NodeId id) const {
-  const Member& member = *find(id);
   const Peer* peer = members.find(id);
-  const NodeId accuser = peer == nullptr ? NodeId() : peer->accuser;
-  switch (member.state) {
-    case MemberState::kAlive:
-      break;
-    case MemberState::kSuspect:
-      return Suspect{id, member.incarnation, accuser};
-    case MemberState::kDead:
-      return Dead{id, member.incarnation, accuser};
-    case MemberState::kLeft:
-      return Left{id, member.incarnation};
-  }
-  return alive_of(member);
+  return update_of(*find(id), peer == nullptr ? NodeId() : peer->accuser);
 }
 
 }  // namespace brigade::gossip

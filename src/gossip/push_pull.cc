@@ -10,6 +10,19 @@ namespace brigade::gossip {
 
 using StreamBody = decltype(StreamMessage::body);
 
+namespace {
+
+// A namesake at the newcomer's own address is its former life without its data.
+bool is_name_taken(const Member& newcomer, const Member& self, const MemberTable& members) {
+  if (newcomer.name == self.name) {
+    return self.address != newcomer.address;
+  }
+  const Peer* const holder = members.find(members.namesake(newcomer.name, newcomer.id));
+  return holder != nullptr && holder->member.address != newcomer.address;
+}
+
+}  // namespace
+
 StreamMessage Core::State::message(StreamBody body) const {
   return StreamMessage{identity.cluster, identity.cluster_name, self.id, std::move(body)};
 }
@@ -22,7 +35,7 @@ ExchangeId Core::State::exchange(Purpose purpose, const std::string& address, St
   const ExchangeId id(++last_exchange);
   exchanges[id] = Exchange{purpose, address, now + config.stream_timeout};
   const auto* const ping = std::get_if<StreamPing>(&body);
-  const bool to_guest = ping != nullptr && goes_to_guest(ping->target);
+  const bool to_guest = ping != nullptr && trust.counts_as_guest(ping->target);
   out->add(SendStream{address, id, message(std::move(body)), to_guest});
   return id;
 }
@@ -48,7 +61,7 @@ void Core::State::sync_turn() {
     return;
   }
   sync_at = base::kNever;
-  const std::vector<NodeId> partner = members.pick_alive(1, self.id, rng, is_host);
+  const std::vector<NodeId> partner = members.pick_alive(1, self.id, rng, trust.is_host());
   if (!partner.empty()) {
     ++stats.syncs;
     exchange(Purpose::kSync, members.find(partner.front())->member.address, sync_request());
@@ -152,26 +165,15 @@ StreamBody Core::State::answer_to_sync(NodeId from, const SyncRequest& sync) {
     return SyncReply{sync.view, {}};  // a seed's name is our own address
   }
   const bool joins = sync.view == 0;
-  if (joins && name_taken(from, sync)) {
+  const auto own = std::ranges::find(sync.members, from, &Member::id);
+  if (joins && own != sync.members.end() &&
+      (is_name_taken(*own, self, members) || trust.usurps_host(alive_of(*own)))) {
     return SyncRefusal{RefusalReason::kNameTaken};
   }
   merge(sync.members, from, false);
   const bool pushed = !joins && !sync.members.empty();
   const std::uint64_t view = members.view(self);
   return pushed || view == sync.view ? SyncReply{view, {}} : SyncReply{view, everybody()};
-}
-
-// A namesake at the newcomer's own address is its former life without its data.
-bool Core::State::name_taken(NodeId from, const SyncRequest& sync) const {
-  return std::any_of(sync.members.begin(), sync.members.end(), [&](const Member& member) {
-    if (member.id != from) {
-      return false;
-    }
-    const Member* holder =
-        member.name == self.name ? &self : find(members.namesake(member.name, member.id));
-    return (holder != nullptr && holder->address != member.address) ||
-           usurps_host({member.id, member.name, member.address, member.meta, member.incarnation});
-  });
 }
 
 // ---- answers ----

@@ -15,6 +15,19 @@ namespace {
 // Pings to an address under which the member was met. One that only the news names gets one.
 constexpr std::uint32_t kPingsToKnown = 2;
 
+// Where the subject is asked next; empty when it was asked often enough.
+std::string address_to_ask(const Peer* peer, const Verification& asked) {
+  const auto* alive = std::get_if<Alive>(&asked.update);
+  const bool met = peer != nullptr && (is_live(peer->member.state) || alive == nullptr ||
+                                       alive->address == peer->member.address);
+  const std::uint32_t first = met ? kPingsToKnown : 0;
+  if (asked.pings < first) {
+    return peer->member.address;
+  }
+  const bool elsewhere = alive != nullptr && (!met || alive->address != peer->member.address);
+  return elsewhere && asked.pings == first ? alive->address : std::string();
+}
+
 }  // namespace
 
 void Core::State::verify(const Update& update, bool by_stream) {
@@ -37,22 +50,8 @@ void Core::State::verify(const Update& update, bool by_stream) {
   ask_subject(id, asked);
 }
 
-// Where `id` is asked next; empty when it was asked often enough.
-std::string Core::State::address_to_ask(NodeId id, const Verification& asked) const {
-  const auto* alive = std::get_if<Alive>(&asked.update);
-  const Peer* peer = members.find(id);
-  const bool met = peer != nullptr && (is_live(peer->member.state) || alive == nullptr ||
-                                       alive->address == peer->member.address);
-  const std::uint32_t first = met ? kPingsToKnown : 0;
-  if (asked.pings < first) {
-    return peer->member.address;
-  }
-  const bool elsewhere = alive != nullptr && (!met || alive->address != peer->member.address);
-  return elsewhere && asked.pings == first ? alive->address : std::string();
-}
-
 bool Core::State::ask_subject(NodeId id, Verification& asked) {
-  const std::string address = address_to_ask(id, asked);
+  const std::string address = address_to_ask(members.find(id), asked);
   if (address.empty()) {
     return false;
   }
