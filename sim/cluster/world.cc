@@ -5,7 +5,6 @@
 #include <iterator>
 #include <utility>
 
-#include "node/cluster/guest_gate.h"
 #include "sim/cluster/checkers/checkers.h"
 #include "sim/cluster/machine.h"
 #include "sim/cluster/proxy.h"
@@ -243,12 +242,6 @@ void World::perform(Machine& machine, node::Actions& actions, Instant now) {
     }
     note_traffic(machine, send);
     checkers_->sent(machine, send);
-    const auto is_host = [&](const auto& one) { return one->id == send.to && !one->guest; };
-    if (machine.guest && std::ranges::any_of(machines_, is_host) &&
-        !node::admit_from_guest(send.message)) {
-      checkers_->fail("a host drops a guest's message of kind " +
-                      std::to_string(send.message.index()));
-    }
     const auto* const requests = std::get_if<node::DecisionRequests>(&send.message);
     const std::size_t parts = requests != nullptr ? requests->all.size() : 1;
     deliver(

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "bucket/limit_kind.h"
+#include "node/cluster/guest_gate.h"
 #include "node/store/key_limits.h"
 
 namespace brigade::sim {
@@ -40,6 +41,12 @@ void Checkers::asks_for(const Bucket& bucket) {
 void Checkers::sent(const Machine& from, const node::Send& send) {
   leases_.sent(from.id, send);
   decisions_.sent(from.id, send);
+  const auto is_host = [&](const Machine* one) { return one->id == send.to && !one->guest; };
+  if (from.guest && std::ranges::any_of(scene_.machines(), is_host)) {
+    if (node::PeerMessage copy = send.message; !node::admit_from_guest(copy)) {
+      fail("a host drops a guest's message of kind " + std::to_string(copy.index()));
+    }
+  }
 }
 
 void Checkers::crashed(const Machine& machine) {
