@@ -86,7 +86,8 @@ Runtime::Runtime(NodeOptions options)
                   [this] {
                     return membership_ ? membership_->key_holders() : std::vector<api::KeyHolder>();
                   },
-              .accepts_exposed_key = [this] { return accepts_exposed_key(); },
+              .accepts_exposed_key =
+                  [this] { return has_any(keys_file_.keys(), facts_.exposed_keys); },
               .post = [this](std::function<void()> work) { asio::post(io_, std::move(work)); }},
              options_.guest),
       signals_(io_) {}

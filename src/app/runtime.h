@@ -65,7 +65,6 @@ class Runtime final : public PeerInbox {
   base::Status read_users();
   base::Status read_certificate();
   base::Status open_peers();
-  [[nodiscard]] ClusterSettings wished_settings() const;
   void find_seeds();
   void begin_bootstrap();
   // Stores that this node is a member, then starts the node; `groups` are its shards' first states.
@@ -81,8 +80,6 @@ class Runtime final : public PeerInbox {
   void watch_services();
   void join_members();
   void remember_members();
-  void remember_exposed(const std::vector<secure::KeyId>& keys);
-  [[nodiscard]] bool accepts_exposed_key() const;
   void declare_limits();
   // What keeps this node from being ready.
   [[nodiscard]] std::string waiting_for(base::Instant now) const;

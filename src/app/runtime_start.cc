@@ -94,6 +94,13 @@ void warn_of_little_memory(const node::Node& node) {
   }
 }
 
+ClusterSettings wished_settings(const NodeOptions& options) {
+  ClusterSettings settings{.one_owner = true};
+  settings.shards = options.shards.value_or(settings.shards);
+  settings.replicas = options.replicas.value_or(settings.replicas);
+  return settings;
+}
+
 }  // namespace
 
 base::Status Runtime::read_limits() {
@@ -274,13 +281,6 @@ void Runtime::find_seeds() {
       });
 }
 
-ClusterSettings Runtime::wished_settings() const {
-  ClusterSettings settings{.one_owner = true};
-  settings.shards = options_.shards.value_or(settings.shards);
-  settings.replicas = options_.replicas.value_or(settings.replicas);
-  return settings;
-}
-
 void Runtime::begin_bootstrap() {
   gossip::BootstrapConfig config{
       .self = {.id = facts_.id, .name = options_.name, .address = advertised_},
@@ -288,7 +288,7 @@ void Runtime::begin_bootstrap() {
       .seeds = seeds_,
       .expect = options_.seed_dns.empty() ? options_.expect.value_or(0) : 0,
       .seeds_min = options_.seed_dns.empty() ? 0 : options_.expect.value_or(0),
-      .settings = encode(wished_settings()),
+      .settings = encode(wished_settings(options_)),
       .guest = options_.guest};
   config.survey = options_.guest ? kGuestSurvey : config.survey;
   bootstrap_ = std::make_unique<BootstrapDriver>(
@@ -464,7 +464,13 @@ void Runtime::start_membership(const gossip::InitialCluster& initial_cluster) {
                                .clock = clock_,
                                .touch = [this] { touch(); },
                                .members_changed = [this] { remember_members(); },
-                               .exposed = [this](const auto& keys) { remember_exposed(keys); },
+                               .exposed =
+                                   [this](const auto& keys) {
+                                     if (learn_exposed(facts_.exposed_keys, keys, peers_->keys())) {
+                                       storage_->submit({.identity = exposed(facts_.exposed_keys)},
+                                                        [] {});
+                                     }
+                                   },
                                .refused =
                                    [this](const std::string& problem) {
                                      if (announced_) {
@@ -513,25 +519,6 @@ void Runtime::remember_members() {
     facts_.members_expected = node_->members_expected();
     store(expects(facts_.members_expected));
   }
-}
-
-// `status` asks for a rotation until these keys are gone, also after a restart.
-void Runtime::remember_exposed(const std::vector<secure::KeyId>& keys) {
-  std::vector<secure::KeyId>& known = facts_.exposed_keys;
-  const auto is_known = [&](secure::KeyId id) { return std::ranges::contains(known, id); };
-  if (std::ranges::all_of(keys, is_known)) {
-    return;
-  }
-  std::erase_if(known, [&](secure::KeyId id) {
-    return peers_->keys().find(id) == nullptr || std::ranges::contains(keys, id);
-  });
-  known.append_range(keys);
-  storage_->submit({.identity = exposed(known)}, [] {});
-}
-
-bool Runtime::accepts_exposed_key() const {
-  return std::ranges::any_of(
-      facts_.exposed_keys, [&](secure::KeyId id) { return keys_file_.keys().find(id) != nullptr; });
 }
 
 void Runtime::fail(const std::string& problem) {

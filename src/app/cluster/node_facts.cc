@@ -206,6 +206,23 @@ std::vector<storage::IdentityWrite> exposed(const std::vector<secure::KeyId>& ke
   return {{.name = kExposedKeys, .value = bytes_of(lines)}};
 }
 
+bool learn_exposed(std::vector<secure::KeyId>& known, const std::vector<secure::KeyId>& keys,
+                   const secure::KeyRing& own) {
+  if (std::ranges::all_of(keys,
+                          [&](secure::KeyId id) { return std::ranges::contains(known, id); })) {
+    return false;
+  }
+  std::erase_if(known, [&](secure::KeyId id) {
+    return own.find(id) == nullptr || std::ranges::contains(keys, id);
+  });
+  known.append_range(keys);
+  return true;
+}
+
+bool has_any(const secure::KeyRing& own, const std::vector<secure::KeyId>& keys) {
+  return std::ranges::any_of(keys, [&](secure::KeyId id) { return own.find(id) != nullptr; });
+}
+
 std::vector<storage::IdentityWrite> left_for_good() {
   return {{.name = kLeft, .value = bytes_of(pack(1))}};
 }

@@ -65,6 +65,10 @@ std::vector<storage::IdentityWrite> expects(std::uint64_t members);
 std::vector<storage::IdentityWrite> met(const std::vector<std::string>& addresses);
 std::vector<storage::IdentityWrite> met(const MemberNames& names);
 std::vector<storage::IdentityWrite> exposed(const std::vector<secure::KeyId>& keys);
+// Adds the keys of a guest, and drops those that `own` no longer has. Returns whether any is news.
+bool learn_exposed(std::vector<secure::KeyId>& known, const std::vector<secure::KeyId>& keys,
+                   const secure::KeyRing& own);
+bool has_any(const secure::KeyRing& own, const std::vector<secure::KeyId>& keys);
 // Returns whether that is news. Beyond a bound, the oldest name goes.
 bool learn_name(MemberNames& names, const std::string& name, base::NodeId id);
 
