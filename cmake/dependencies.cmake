@@ -1,4 +1,4 @@
-# Third-party libraries. Each is linked by the one room that may see it (ARCHITECTURE.md).
+# Third-party libraries. Each is linked by the one room that may see it (scripts/checks/layers.py).
 find_package(Threads REQUIRED)
 find_package(doctest REQUIRED)
 find_package(CLI11 REQUIRED)

@@ -1,4 +1,4 @@
-# Rooms, as in the dependency table of ARCHITECTURE.md. Those that compile longest come first, so that no processor
+# Rooms, as in scripts/checks/layers.py. Those that compile longest come first, so that no processor
 # idles while another one ends: Ninja goes by this order.
 foreach(room cli app api envoy node wire legacy net storage gossip raft bucket adapt secure access host base forecast recording zones program)
   add_subdirectory(${room})

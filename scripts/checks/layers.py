@@ -1,4 +1,4 @@
-"""Which room may include which: the table in ARCHITECTURE.md, and libraries in one room each."""
+"""Which room may include which, and libraries in one room each."""
 import re
 
 from common import ROOT, report, sources

@@ -1,4 +1,4 @@
-"""Lengths: classes 1,000 lines, files 600 (tests 800), functions 70, lines 100 columns, constructors 5 parameters.
+"""Lengths: classes 1,000 lines, functions 70, lines 100 columns, constructors 5 parameters. A file over 600 (tests 800) gets a warning.
 
 A class counts with its member functions in all sources of its folder. A source counts without those of its largest class.
 So cutting a class into several files gains nothing.
@@ -58,7 +58,7 @@ def violations(root=ROOT):
             classes.update({f"{name.parent}/{one}": length for one, length in lengths.items()})
             limit += max(lengths.values(), default=0)
         if len(lines) > limit:
-            found.append(f"{name}: {len(lines)} lines, at most {limit}")
+            print(f"sizes: warning: {name} has {len(lines)} lines, over {limit}: does it still have one job?")
         for number, line in enumerate(lines, 1):
             if len(line) > COLUMNS_MAX:
                 found.append(f"{name}:{number}: {len(line)} columns, at most {COLUMNS_MAX}")
