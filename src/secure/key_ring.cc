@@ -72,6 +72,11 @@ std::string read_key(const std::vector<std::string_view>& words, KeyRing& ring) 
   if (!secret) {
     return secret.error().message;
   }
+  const bool is_guests = words.front() == kGuestKeyWord;
+  if (!ring.keys.empty() && is_guests != ring.is_for_guests()) {
+    return "a file has either brigade-key or brigade-guest-key lines: `brigade keys guest` writes "
+           "the one for guests";
+  }
   const KeyId id = id_of(*secret);
   if (ring.find(id) != nullptr) {
     return "the key " + text(id) + " is there twice: delete one of the lines";
@@ -79,11 +84,6 @@ std::string read_key(const std::vector<std::string_view>& words, KeyRing& ring) 
   if (ring.keys.size() == kMaxKeys) {
     return "more than " + std::to_string(kMaxKeys) +
            " keys: `brigade keys prune` leaves the newest";
-  }
-  const bool is_guests = words.front() == kGuestKeyWord;
-  if (!ring.keys.empty() && is_guests != ring.is_for_guests()) {
-    return "a file has either brigade-key or brigade-guest-key lines: `brigade keys guest` writes "
-           "the one for guests";
   }
   const KeyId of = is_guests ? KeyId(base::load_be<std::uint32_t>(*secret)) : KeyId();
   ring.keys.push_back({.id = id, .secret = *secret, .of = of});
