@@ -85,13 +85,11 @@ void Core::State::hear(const Update& update, bool by_stream) {
 
 // A guest may have claimed the id of a host before this node has heard of that host.
 void Core::State::forget_usurper(const Alive& alive) {
-  if (!trust.is_host() || !trust.is_guest(alive.id).value_or(false) ||
-      config.is_guest(alive.meta)) {
-    return;
-  }
-  verifications.erase(alive.id);
-  if (members.find(alive.id) != nullptr) {
-    forget(alive.id);
+  if (trust.is_host() && trust.is_guest(alive.id) == true && !config.is_guest(alive.meta)) {
+    verifications.erase(alive.id);
+    if (members.find(alive.id) != nullptr) {
+      forget(alive.id);
+    }
   }
 }
 

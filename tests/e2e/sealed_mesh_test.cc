@@ -79,7 +79,8 @@ std::string problem(const KeyRing& from, const std::string& name, const std::str
     return offers + other + " has none: start " + other + " with the same --keys file";
   }
   return offers + "which " + other + " does not have (it has " + secure::text(to.ids()) +
-         "): give both the same --keys file";
+         "): give both the same --keys file, or a guest the one that `brigade keys guest` writes "
+         "from it";
 }
 
 bool says(const Station& station, const std::string& sentence) {

@@ -34,7 +34,7 @@ constexpr std::array<std::uint64_t, 18> kCommands{
     2059715324497455624U,   // ReturnSession
     14105109729952029675U,  // ReclaimSession
     4946776405984661898U,   // ChangeShares
-    9942744411769952401U,   // Configure
+    6975169209258570929U,   // Configure
     11363117171953062629U,  // StrictBatch
     16420106736926620248U,  // SetOverride
     9397130507566348587U,   // ClearOverride
@@ -51,7 +51,7 @@ constexpr std::array<std::uint64_t, 18> kCommands{
 };
 constexpr std::array<std::uint64_t, 22> kRecords{
     5262449215094292828U,   // MetaRecord
-    12961107906893947530U,  // ConfigRecord
+    146902213273050119U,    // ConfigRecord
     6584520858109390695U,   // std::monostate
     13984658934448326273U,  // SessionRecord
     15709176582016918973U,  // LedgerRecord
@@ -77,21 +77,21 @@ constexpr std::array<std::uint64_t, 51> kMessages{
     6636437581949915137U,   // OpenSessionRequest
     4026232912481536411U,   // OpenSessionReply
     14639821776631407099U,  // RenewRequest
-    4719936382172996423U,   // RenewReply
+    2703445808682122197U,   // RenewReply
     17107092078656223574U,  // ConfigHint
     8852528140388048291U,   // LeaderHint
     11191927458964968470U,  // RightsNotice
     14257526156055647890U,  // ShrunkNotice
-    2578031563142187395U,   // LeaseRequest
+    13826821060585485204U,  // LeaseRequest
     13846697379202387686U,  // LeaseReply
-    11367704110045037351U,  // DecisionRequests
+    5471462527271002865U,   // DecisionRequests
     8102966620654309749U,   // DecisionReplies
-    518926039653897089U,    // ProposeRequest
+    2339632927782490985U,   // ProposeRequest
     8800718929629595988U,   // ProposeReply
     14073997648783580514U,  // TransferRequest
     8782160568945710648U,   // TransferReply
     17038408446863123508U,  // SurveyRequest
-    9622399588283036007U,   // SurveyReply
+    16705646807571723590U,  // SurveyReply
     50066641168889973U,     // ReplicaGone
     14313447198215912095U,  // SnapshotPart
     18243687866992169539U,  // SnapshotHave
@@ -110,7 +110,7 @@ constexpr std::array<std::uint64_t, 51> kMessages{
     4352373629925499990U,   // AdaptReports
     4124126637989255208U,   // AdaptNotices
     9993535957252083062U,   // BackupRequest
-    5094322920548120890U,   // BackupReply
+    17267070466555669272U,  // BackupReply
     15462920087915738276U,  // UsageRequest
     3699163063553683074U,   // UsageReply
     3054201142555153617U,   // SlotRenewRequest
