@@ -258,6 +258,9 @@ Status meaningful(const LimitSpec& spec) {
     return Error{"name: expected one that does not begin with " + std::string(kImplicitNames) +
                  ": those are CL.THROTTLE's own"};
   }
+  if (spec.name == "." || spec.name == "..") {
+    return Error{"name: expected one other than . and ..: a URL cannot end with those"};
+  }
   if (auto status = meaningful_slots(spec); !status) {
     return status;
   }
