@@ -56,6 +56,21 @@ bool is_nothing(const LimitTotals& totals) {
   return !has_tokens(totals) && totals.requests == node::RequestCounts();
 }
 
+// When a limit that was missing at `missing_ms` was declared, if an event tells. A request that
+// changes many limits has one event without a name for most of them.
+std::optional<std::int64_t> declared_ms(const node::StatusView& status, const std::string& limit,
+                                        std::int64_t missing_ms) {
+  for (const std::string& name : {limit, std::string()}) {
+    for (const node::ChangeEvent& event : status.changes) {
+      if (event.at_ms >= missing_ms && event.limit == name && event.from.empty() &&
+          event.key.empty() && event.member.empty()) {
+        return event.at_ms;
+      }
+    }
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 // ---- members and leaders ----
@@ -203,6 +218,18 @@ void ClusterHistory::saw(const node::StatusView& status, std::int64_t wall_ms) {
   if (status.throttle) {
     count(*status.throttle, wall_ms);
   }
+  for (const node::LimitView& limit : status.limits) {
+    const std::string& name = limit.spec.name;
+    const bool is_new = saw_all_ms_ != 0 && limits_.size() < kLimitsMost && !limits_.contains(name);
+    if (const auto at_ms = is_new ? declared_ms(status, name, saw_all_ms_) : std::nullopt) {
+      // The event has another node's time, and a very short point would be a false peak.
+      const std::int64_t from_ms = std::min(*at_ms, wall_ms - kCountsEveryMs);
+      limits_[name].points.push_back({.from_ms = from_ms, .until_ms = from_ms, .amount = {}});
+      for (const auto& [id, member] : members_) {
+        limits_[name].counted.try_emplace(member.name);
+      }
+    }
+  }
   const bool settled = saw_all_ms_ != 0 && wall_ms - started_ms_ > kSettlesInMs;
   if (!all) {
     for (const node::LimitView& limit : status.limits) {
@@ -225,7 +252,7 @@ void ClusterHistory::saw(const node::StatusView& status, std::int64_t wall_ms) {
   std::erase_if(shares_, [this](const auto& limit) { return !limits_.contains(limit.first); });
 }
 
-// A limit's first point begins when it was last seen to be missing.
+// Unless an event dates a limit, its first point begins when it was last seen to be missing.
 void ClusterHistory::add_point(Series& series, const LimitTotals& more,
                                std::int64_t wall_ms) const {
   std::vector<Point>& points = series.points;
