@@ -2,10 +2,10 @@
 // and draws both. Of the limits it asks only for the busiest, and for those that the address names or searches for.
 // The node serves this file as /dashboard.js, and the modules beside it under /dashboard/.
 import {address, changeAddress} from './dashboard/address.js';
-import {THROTTLE, ask, get, pathOf} from './dashboard/api.js';
+import {THROTTLE, get, pathOf} from './dashboard/api.js';
 import {TrafficOverview} from './dashboard/charts.js';
 import {drawHealth, drawMembers, drawShards, memberLink} from './dashboard/cluster.js';
-import {by, update} from './dashboard/dom.js';
+import {by, prose, update} from './dashboard/dom.js';
 import {drawEvents} from './dashboard/events.js';
 import {clock, span} from './dashboard/format.js';
 import {LINES_MOST, LimitList} from './dashboard/limits.js';
@@ -32,10 +32,17 @@ const shares = new SharesOverview(draw);
 const quotas = new Quotas(draw);
 let seesTraffic = true;  // a user who is restricted to some keys does not
 
+// For what the page cannot do without.
+async function need(path) {
+  const {value, problem, code} = await get(path);
+  if (!value) throw Object.assign(new Error(problem), {code});
+  return value;
+}
+
 // ---- who looks: the token stays in this tab, and goes with it ----
 
 async function showUser() {
-  const user = await (await ask('v1/user')).json();
+  const user = await need('v1/user');
   by('name').textContent = user.name || '';
   by('user').hidden = !user.name;
   seesTraffic = user.keys?.includes('*') ?? true;
@@ -44,10 +51,10 @@ async function showUser() {
 // Nothing is asked until somebody has signed in.
 function askForToken(refusal) {
   document.querySelector('main').hidden = true;
-  by('refusal').textContent = sessionStorage.getItem('token') ? refusal : '';
+  update(by('refusal'), ...prose(sessionStorage.getItem('token') ? refusal : ''));
   by('login').hidden = false;
   by('token').focus();
-  say('This node asks for a token; `brigade user new` makes one.', false);
+  say('This node asks for a token; `brigade user new` makes one.');
 }
 
 by('login').addEventListener('submit', (event) => {
@@ -140,17 +147,17 @@ by('recount').addEventListener('click', () => {
   draw();
 });
 
-function say(text, stale, ...links) {
-  const line = by('freshness');
-  update(line, text, ...links);
-  line.className = stale ? 'stale' : 'faint';
-  document.querySelector('main').className = stale ? 'old' : '';
+function say(text, ...outage) {
+  update(by('freshness'), ...prose(text));
+  update(by('outage'), ...outage);
+  by('outage').hidden = !outage.length;
+  document.querySelector('main').className = outage.length ? 'old' : '';
 }
 
 // A page may ask its own node only: others have theirs.
 function others(status) {
   const alive = status.cluster.members.filter((member) => member.name !== status.node.name && member.state === 'alive' && !member.guest);
-  return alive.flatMap((member) => [' ', memberLink(member)]);
+  return alive.flatMap((member, i) => [i ? ' ' : ' Ask another one: ', memberLink(member)]);
 }
 
 // Adds the limits that are searched for, and their last hour, where the answer lacks some limits.
@@ -158,9 +165,7 @@ async function addFound(status) {
   const wanted = address().search.trim().toLowerCase();
   if (!wanted || status.limits.length >= status.limits_total) return;
   const query = `top=${LINES_MOST}&search=${encodeURIComponent(wanted)}`;
-  const replies = await Promise.all([ask(`v1/status?${query}`), ask(`v1/history?${query}`)]);
-  if (!replies.every((reply) => reply.ok)) return;
-  const [found, hours] = await Promise.all(replies.map((reply) => reply.json()));
+  const [found, hours] = await Promise.all([need(`v1/status?${query}`), need(`v1/history?${query}`)]);
   const merged = (...lists) => [...new Map(lists.flat().map((limit) => [limit.name, limit])).values()];
   status.limits = merged(found.limits, status.limits);
   history.limits = merged(history.limits, hours.limits);
@@ -183,21 +188,10 @@ let looks = 0;
 
 async function look() {
   try {
-    const reply = await ask(`v1/status?top=${limitList.wanted()}`);
-    if (reply.status === 401 || reply.status === 403) {
-      const {code, message} = (await reply.json()).error;
-      if (code === 'unauthorized' || code === 'forbidden') return askForToken(message);
-    }
-    if (!reply.ok) {
-      const told = await reply.json().catch(() => ({}));
-      throw new Error(told.error?.message ?? `it answers ${reply.status}`);
-    }
-    const status = await reply.json();
-    if (looks++ % HISTORY_EVERY === 0) {
-      const told = await ask(`v1/history?top=${HOURS_MOST}`);
-      if (told.ok) history = await told.json();
-      if (looks === 1) await showUser();
-    }
+    const status = await need(`v1/status?top=${limitList.wanted()}`);
+    if (!looks) await showUser();
+    if (looks % HISTORY_EVERY === 0) history = await need(`v1/history?top=${HOURS_MOST}`);
+    looks++;
     await addFound(status);
     await addNamed(status);
     answers.push(status);
@@ -205,12 +199,13 @@ async function look() {
     document.querySelector('main').hidden = false;
     if (answers.length === 1) follow();
     else draw();
-    say(`live, brigade ${status.node.version}, up ${span(status.node.uptime_s)}`, false);
+    say(`live, brigade ${status.node.version}, up ${span(status.node.uptime_s)}`);
   } catch (error) {
+    if (error.code === 'unauthorized' || error.code === 'forbidden') return askForToken(error.message);
     quotas.outages++;
     const last = answers[answers.length - 1];
-    say(`This node does not answer (${error.message}).` + (last ? ` Below: ${clock(last.as_of_ms, true)}. Ask another one:` : ''),
-        true, ...(last ? others(last) : []));
+    say('not live', ...prose(`This node does not answer: ${error.message.replace(/^no answer \((.*)\)$/, '$1')}.`),
+        ...last ? [` The page shows the figures of ${clock(last.as_of_ms, true)}.`, ...others(last)] : []);
   }
   setTimeout(look, EVERY_MS);
 }

@@ -2,14 +2,10 @@
 /** @import {Reply} from './types.js' */
 
 const PATIENCE_MS = 5000;
+const FIRST_RETRY_MS = 2000;  // doubles with each failure
+const LAST_RETRY_MS = 30e3;
 export const WALK_MS = 60e3;  // the patience for a request that may read every key
 export const THROTTLE = 'cl.throttle';  // the name under which all of CL.THROTTLE is reported
-
-/** @param {string} path */
-export function ask(path, patience = PATIENCE_MS) {
-  const token = sessionStorage.getItem('token');
-  return fetch(path, {headers: token ? {Authorization: `Bearer ${token}`} : {}, signal: AbortSignal.timeout(patience)});
-}
 
 /**
  * Never rejects.
@@ -18,10 +14,14 @@ export function ask(path, patience = PATIENCE_MS) {
  * @returns {Promise<Reply<T>>}
  */
 export async function get(path, patience = PATIENCE_MS) {
+  // Stored data may have such a limit. A browser would drop its name, and ask another route.
+  if (/^[^?]*\/\.\.?(\?|$)/.test(path)) return {problem: 'a URL cannot name the limit . or ..: rename it'};
+  const token = sessionStorage.getItem('token');
   try {
-    const reply = await ask(path, patience);
-    const body = await reply.json();
-    return reply.ok ? {value: body} : {problem: body.error.message};
+    const reply = await fetch(path, {headers: token ? {Authorization: `Bearer ${token}`} : {}, signal: AbortSignal.timeout(patience)});
+    if (reply.ok) return {value: await reply.json()};
+    const {error} = await reply.json().catch(() => ({}));  // a proxy has error pages of its own
+    return {problem: error?.message ?? `HTTP status ${reply.status}`, code: error?.code};
   } catch (error) {
     return {problem: `no answer (${error instanceof Error ? error.message : error})`};
   }
@@ -39,7 +39,9 @@ export function pathOf(route, limit) {
 export class Cached {
   /** @type {Reply<T> | undefined} */
   reply;
-  received = 0;
+  received = 0;  // the time of the reply's value
+  #answered = 0;
+  #failures = 0;  // in a row, of this version
   #busy = false;
   /** @type {unknown} */
   #version;
@@ -55,10 +57,10 @@ export class Cached {
     this.#changed = changed;
   }
 
-  /** Returns the last reply, if any. A failed request is repeated after 30 s at most. @param {number} maxAge @param {unknown} [version] */
+  /** Returns the last reply, if any. After a failure it has the problem, and the value from before. @param {number} maxAge @param {unknown} [version] */
   read(maxAge, version) {
-    const age = Date.now() - this.received;
-    const stale = !this.reply || version !== this.#version || age >= (this.reply.problem ? Math.min(maxAge, 30e3) : maxAge);
+    const retry = this.#failures ? Math.min(FIRST_RETRY_MS * 2 ** (this.#failures - 1), LAST_RETRY_MS) : Infinity;
+    const stale = !this.reply || version !== this.#version || Date.now() - this.#answered >= Math.min(maxAge, retry);
     if (stale && !this.#busy && !(this.reply && document.hidden)) this.#request(version);
     return this.reply;
   }
@@ -66,8 +68,12 @@ export class Cached {
   /** @param {unknown} version */
   async #request(version) {
     this.#busy = true;
-    this.reply = await this.#load();
-    this.received = Date.now();
+    if (version !== this.#version) this.#failures = 0;
+    const {value, problem} = await this.#load();
+    this.reply = {value: value ?? (version === this.#version ? this.reply?.value : undefined), problem};
+    this.#answered = Date.now();
+    if (value) this.received = this.#answered;
+    this.#failures = problem ? this.#failures + 1 : 0;
     this.#version = version;
     this.#busy = false;
     this.#changed();

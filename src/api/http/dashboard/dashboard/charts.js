@@ -2,7 +2,7 @@
 /** @import {ClusterHistory, Kind, Level, LevelField, LimitHistory} from './types.js' */
 /** @import {MeasuredLimit, Point, Reply, ServerHistory, Shares} from './types.js' */
 import {Cached, get, pathOf} from './api.js';
-import {by, element, note, svgElement, update} from './dom.js';
+import {by, element, noChart, note, problemNote, svgElement, update} from './dom.js';
 import {clock, exact, joined, number} from './format.js';
 import {isIdle} from './rates.js';
 
@@ -185,8 +185,7 @@ export class TrafficOverview {
         element('b', '', exact(charted.reduce((sum, {requests}) => sum + requests[kind], 0))),
         ` ${kind}/s now`));
     update(by('traffic-chart'), element('div', 'figures', ...figures),
-        trafficChart(reply?.value ?? [], 'Requests', this.#wholeHour.checked) ||
-            element('p', 'empty faint', reply?.problem ?? 'No requests to show yet.'),
+        trafficChart(reply?.value ?? [], 'Requests', this.#wholeHour.checked) || noChart(reply, 'requests'), problemNote(reply),
         note('Whatever its cost, a request counts once in each limit that it names.'));
   }
 }

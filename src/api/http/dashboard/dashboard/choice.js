@@ -1,5 +1,5 @@
 // The controls of a section that shows the history of one limit.
-/** @import {LimitHistory, MeasuredLimit} from './types.js' */
+/** @import {LimitHistory, MeasuredLimit, Reply} from './types.js' */
 import {address} from './address.js';
 import {Cached, get, pathOf} from './api.js';
 import {update} from './dom.js';
@@ -31,7 +31,7 @@ export class LimitChoice {
 
   /**
    * The limit that is chosen, or else one that is unfolded, or else the busiest. Without any, the section is hidden.
-   * @param {MeasuredLimit[]} limits @returns {{limit?: MeasuredLimit, history?: LimitHistory, wholeHour: boolean}}
+   * @param {MeasuredLimit[]} limits @returns {{limit?: MeasuredLimit, history?: Reply<LimitHistory>, wholeHour: boolean}}
    */
   among(limits) {
     const weight = (/** @type {MeasuredLimit} */ {hour}) => hour.admitted + hour.refused;
@@ -43,7 +43,7 @@ export class LimitChoice {
     this.#shown = limit.name;
     update(this.#menu, ...offered.map(({name}) => name).sort().map((name) => new Option(name, name)));
     if (this.#menu.value !== limit.name) this.#menu.value = limit.name;
-    const history = this.#history.read(Math.max(EVERY_MS, MS_PER_NODE * limit.buckets.length), limit.name)?.value;
-    return {limit, history: history?.name === limit.name ? history : undefined, wholeHour};
+    const history = this.#history.read(Math.max(EVERY_MS, MS_PER_NODE * limit.buckets.length), limit.name);
+    return {limit, history: history?.value && history.value.name !== limit.name ? undefined : history, wholeHour};
   }
 }

@@ -49,6 +49,16 @@ export function prose(message) {
   return message.split(/`(brigade [^`]*)`/).map((part, i) => i % 2 ? element('code', '', part) : part);
 }
 
+/** Says why figures are missing or old, if they are. @param {{value?: unknown, problem?: string}} [reply] */
+export function problemNote({value, problem} = {}) {
+  return problem ? element('p', 'alarm', ...prose(`${value ? 'Not up to date' : 'Not available'}: ${problem}`)) : '';
+}
+
+/** Stands for a chart without points. @param {{problem?: string} | undefined} reply @param {string} what */
+export function noChart(reply, what) {
+  return element('p', 'empty faint', !reply ? 'Loading.' : reply.problem ? '' : `No ${what} to show yet.`);
+}
+
 /** @param {Child[]} parts @param {string} separator */
 export function separated(parts, separator) {
   return parts.flatMap((part, i) => i ? [separator, part] : [part]);

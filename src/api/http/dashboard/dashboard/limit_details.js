@@ -4,7 +4,7 @@ import {whyLine} from './adaptive.js';
 import {fragment} from './address.js';
 import {Cached, pathOf} from './api.js';
 import {levelChart, trafficChart} from './charts.js';
-import {element, link, note, update} from './dom.js';
+import {element, link, note, problemNote, update} from './dom.js';
 import {ROWS, bansPanel, ceilingsPanel, declaredPanels, indexOf, nodesPanel, overridesPanel, pausesPanel, refusedPanel, usagePanel} from './panels.js';
 import {isThrottle} from './rates.js';
 
@@ -59,13 +59,13 @@ export class LimitDetails {
   draw(limit, status, id) {
     const adapts = Boolean(limit.slots || limit.adapt);
     // If a limit has taken the name of CL.THROTTLE, the history under that name is the limit's.
-    const history = id === limit.name ? this.history.read(adapts ? LEVELS_MS : OFTEN_MS)?.value : undefined;
-    const {points = [], levels = []} = history ?? {};
+    const history = id === limit.name ? this.history.read(adapts ? LEVELS_MS : OFTEN_MS) : undefined;
+    const {points = [], levels = []} = history?.value ?? {};
     const charted = adapts && levels.length > 1;
     this.#hourSwitch.hidden = !charted;
     update(this.#levels, whyLine(limit), charted ? levelChart(levels, limit, this.#wholeHour.checked) : '');
     const panels = isThrottle(limit) ? this.#throttlePanels() : this.#limitPanels(limit, status);
-    update(this.#rest, element('div', '', trafficChart(points, 'Tokens')),
+    update(this.#rest, element('div', '', trafficChart(points, 'Tokens'), problemNote(history)),
         element('div', 'panels', ceilingsPanel(limit), ...panels, nodesPanel(limit)),
         note(link(fragment({limits: [id]}), 'Link to this limit')));
   }

@@ -2,7 +2,7 @@
 /** @import {Explanation, Reply, Status} from './types.js' */
 import {address, fragment} from './address.js';
 import {THROTTLE, get, pathOf} from './api.js';
-import {by, element, link, note, prose, update} from './dom.js';
+import {by, element, link, problemNote, prose, update} from './dom.js';
 import {clock, count, exact, joined, span, termsText, waitingText} from './format.js';
 import {authorText} from './panels.js';
 import {asked} from './rates.js';
@@ -71,7 +71,7 @@ function refuses(explanation) {
 /** @param {Result} result */
 function card({limit, reply}) {
   const name = link(fragment({limits: [limit], key: address().key}), limit);
-  if (!reply.value) return element('article', 'card', element('h3', '', name), note(...prose(reply.problem)));
+  if (!reply.value) return element('article', 'card', element('h3', '', name), problemNote(reply));
   const {state, summary, shadow, terms, left, ban, pause, waiting, decided_by: owner} = reply.value;
   const facts = Object.entries({
     'terms': terms ? termsText(terms, terms.window) : '',

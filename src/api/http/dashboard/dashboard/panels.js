@@ -5,7 +5,7 @@
 /** @import {Child, Column} from './dom.js' */
 import {ceilingCell} from './adaptive.js';
 import {keyCell, keyLink} from './address.js';
-import {by, element, note, prose, table, update} from './dom.js';
+import {by, element, note, problemNote, prose, table, update} from './dom.js';
 import {clock, count, exact, joined, number, span, termsText} from './format.js';
 import {partUsed} from './quotas.js';
 
@@ -23,8 +23,8 @@ function panel(title, ...children) {
  * @param {string} title @param {Reply<T> | undefined} reply @param {(value: T) => Child[]} content
  */
 function replyPanel(title, reply, content) {
-  const children = !reply ? [] : reply.problem === undefined ? content(reply.value) : [note(...prose(`Not available: ${reply.problem}`))];
-  return children.length ? panel(title, ...children) : '';
+  const children = reply?.value ? content(reply.value) : [];
+  return children.length || reply?.problem ? panel(title, ...children, problemNote(reply)) : '';
 }
 
 /** @param {number} total @param {string} command */
@@ -123,18 +123,20 @@ function nearestCells(entry) {
           exact(entry.quota ?? 0), runsOut(entry)];
 }
 
-/** @param {Checked} checked @param {Nearest | undefined} nearest */
-export function drawNearest({names, unlisted}, nearest) {
+/** @param {Checked} checked @param {Reply<Nearest> | undefined} reply */
+export function drawNearest({names, unlisted}, reply) {
   by('quotas').hidden = !names.length;
-  if (!nearest) return update(by('nearest'), note('Counting.'));
-  const {keys, ranked, problem, at} = nearest;
+  if (!reply?.value) return update(by('nearest'), problemNote(reply) || note('Counting.'));
+  const {ranked, at} = reply.value;
+  const keys = reply.value.keys.filter(({limit}) => names.includes(limit));
   const scope = ranked < names.length || unlisted ?
       `Only ${count(ranked, 'busy quota was', 'busy quotas were')} counted, so other customers ` +
       'may be nearer. Unfold a limit for its largest users.' : '';
-  update(by('nearest'), !keys.length ? element('p', '', 'No use was found.') : table(
+  const isNone = !reply.problem && !reply.value.keys.length;
+  update(by('nearest'), !keys.length ? element('p', '', isNone ? 'No use was found.' : '') : table(
       [['customer', 'wraps'], ['', 'gauge'], ['used', '', '%'], ['used', 'wide', 'tokens'],
        ['quota', 'wide', 'tokens'], ['runs out', 'wide', 'forecast']], keys.map(nearestCells)),
-  note(...prose(joined([`As of ${clock(at, true)}.`, scope, problem], ' '))));
+  note(joined([`As of ${clock(at, true)}.`, scope], ' ')), problemNote(reply));
 }
 
 /** @param {Reply<Usage> | undefined} reply @param {number} received */
@@ -147,7 +149,7 @@ export function usagePanel(reply, received) {
     /** @type {Column[]} */
     const columns = [['key', 'long'], ['tokens'], ['quota'], ['runs out']];
     return [rows.length ? table(columns.slice(0, rows[0].length), rows) : note('None.'),
-            note(`Since ${clock(window.begins_ms)}${quotas ? `, as of ${clock(received, true)}` : ''}. ${notes.join(' ')} `, quotas ? again : '')];
+            note(`Since ${clock(window.begins_ms)}${quotas ? `, as of ${clock(received, true)}` : ''}. `, ...prose(`${notes.join(' ')} `), quotas ? again : '')];
   });
 }
 

@@ -45,9 +45,10 @@ export class Quotas {
     const fresh = changes === this.#changes && Date.now() - at < 2 * QUOTAS_EVERY_MS;
     if (this.#answers && !document.hidden) {
       this.#checks.read(fresh ? QUOTAS_EVERY_MS : QUOTAS_APART_MS);
-      if (names.length) this.#ranks.read(QUOTAS_EVERY_MS, this.counts);
+      if (names.length) this.#ranks.read(QUOTAS_EVERY_MS, String([this.counts, names.slice(0, QUOTAS_RANKED).sort()]));
     }
-    return {checked: {...this.#last, fresh}, nearest: this.#ranks.reply?.value};
+    const nearest = this.#answers ? this.#ranks.reply : {value: this.#ranks.reply?.value, problem: 'no node is in charge of some keys'};
+    return {checked: {...this.#last, fresh}, nearest};
   }
 
   /** @returns {Promise<Reply<Checked>>} */
@@ -77,17 +78,18 @@ export class Quotas {
   /** @returns {Promise<Reply<Nearest>>} */
   async #rank() {
     /** @type {Nearest} */
-    const found = {keys: [], ranked: 0, problem: '', at: Date.now()};
+    const found = {keys: [], ranked: 0, at: Date.now()};
+    let failure = '';
     for (const limit of this.#last.names.slice(0, QUOTAS_RANKED)) {
-      if (document.hidden || !this.#answers) break;
+      if (document.hidden || !this.#answers) return {problem: 'the count was interrupted'};
       const path = `${pathOf('usage', limit)}?top=${CUSTOMERS}&over=0`;
       /** @type {Reply<Usage>} */
       const {value, problem} = await get(path, WALK_MS);
       if (value) found.ranked++;
-      else found.problem = `${limit}: ${problem}`;
+      else failure = `${limit}: ${problem}`;
       found.keys.push(...value?.keys.filter(partUsed).map((one) => ({...one, limit})) ?? []);
     }
     found.keys = found.keys.sort((a, b) => partUsed(b) - partUsed(a)).slice(0, CUSTOMERS);
-    return {value: found};
+    return {value: found.ranked ? found : undefined, problem: failure};
   }
 }

@@ -3,7 +3,7 @@
 import {requestTime, throttled} from './adaptive.js';
 import {serverCharts} from './charts.js';
 import {LimitChoice} from './choice.js';
-import {by, element, note, update} from './dom.js';
+import {by, element, noChart, note, problemNote, update} from './dom.js';
 import {number} from './format.js';
 
 const CHARTS_MOST = 12;
@@ -36,11 +36,11 @@ export class ServersOverview {
   draw(limits) {
     const {limit, history, wholeHour} = this.#choice.among(limits.filter(({ceilings}) => ceilings));
     if (!limit) return;
-    const shown = shownOf(limit, history?.servers ?? []);
+    const shown = shownOf(limit, history?.value?.servers ?? []);
     const charts = serverCharts(shown, wholeHour);
     const more = limit.buckets.filter((bucket) => !shown.some(({node}) => node === bucket.node)).length;
-    update(by('server-charts'), ...!shown.length ? [element('p', 'empty faint', 'No servers to show yet.')] : [
+    update(by('server-charts'), ...!shown.length ? [noChart(history, 'servers')] : [
       element('div', 'panels', ...shown.map(({node}, i) => element('div', '', heading(limit, node), charts[i]))),
-      more ? note(`${more} more: `, element('code', '', `brigade buckets ${limit.name}`)) : '']);
+      more ? note(`${more} more: `, element('code', '', `brigade buckets ${limit.name}`)) : ''], problemNote(history));
   }
 }

@@ -3,7 +3,7 @@
 import {requestTime} from './adaptive.js';
 import {sharesChart} from './charts.js';
 import {LimitChoice} from './choice.js';
-import {by, element, note, table, update} from './dom.js';
+import {by, element, noChart, note, problemNote, table, update} from './dom.js';
 import {exact, number} from './format.js';
 import {ROWS, bar, heaviest} from './panels.js';
 
@@ -70,12 +70,12 @@ export class SharesOverview {
   draw(status, limits) {
     const {limit, history, wholeHour} = this.#choice.among(status.cluster.members.length < 2 ? [] : limits.filter(({spread}) => spread));
     if (!limit) return;
-    const shares = history?.shares;
+    const shares = history?.value?.shares;
     const names = [...new Set(status.cluster.members.map(({name}) => name))];
     /** @type {StyleOf} */
     const styleOf = (node) => names.includes(node) ? `node-${names.indexOf(node) % COLOURS}` : 'node-gone';
     update(by('shares-chart'), shares && shares.samples.length > 1 ?
-        sharesChart(shares, styleOf, wholeHour) : element('p', 'empty faint', 'No shares to show yet.'));
+        sharesChart(shares, styleOf, wholeHour) : noChart(history, 'shares'), problemNote(history));
     update(by('shares-now'), ...sharesTable(limit, styleOf));
     update(by('loans'), ...loansTable(limit, status.breakers?.opened ?? [], styleOf));
   }

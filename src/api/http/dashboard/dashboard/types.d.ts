@@ -253,7 +253,6 @@ export interface Checked {
 export interface Nearest {
   keys: (KeyUse & {limit: string})[];
   ranked: number;
-  problem: string;
   at: number;
 }
 
@@ -281,5 +280,5 @@ export interface Explanation {
   decided_by: {shard: number, leader: string | null};
 }
 
-/** A reply's body, or what went wrong. */
-export type Reply<T> = {value: T, problem?: undefined} | {value?: undefined, problem: string};
+/** A reply's body, or what went wrong. With both, the value is old or incomplete. */
+export type Reply<T> = {value?: T, problem?: string, code?: string};
