@@ -2,7 +2,7 @@
 // and draws both. Of the limits it asks only for the busiest, and for those that the address names or searches for.
 // The node serves this file as /dashboard.js, and the modules beside it under /dashboard/.
 import {address, changeAddress} from './dashboard/address.js';
-import {THROTTLE, get, pathOf} from './dashboard/api.js';
+import {LIMITS_READ, THROTTLE, get, pathOf} from './dashboard/api.js';
 import {TrafficOverview} from './dashboard/charts.js';
 import {drawHealth, drawMembers, drawShards, memberLink} from './dashboard/cluster.js';
 import {by, prose, update} from './dashboard/dom.js';
@@ -12,7 +12,7 @@ import {LINES_MOST, LimitList} from './dashboard/limits.js';
 import {lookUp} from './dashboard/lookup.js';
 import {drawNearest} from './dashboard/panels.js';
 import {Quotas} from './dashboard/quotas.js';
-import {measuredLimits} from './dashboard/rates.js';
+import {Readings, measuredLimits} from './dashboard/rates.js';
 import {ServersOverview} from './dashboard/servers.js';
 import {SharesOverview} from './dashboard/shares.js';
 
@@ -24,6 +24,7 @@ const HOURS_MOST = 500;  // limits in the history
 const NAMED_MOST = 20;  // limits of the address that are asked for one by one
 
 const answers = [];  // the last ones, oldest first
+const readings = new Readings();
 let history = {members: [], events: [], limits: []};
 const limitList = new LimitList(draw);
 const traffic = new TrafficOverview(draw);
@@ -188,12 +189,14 @@ let looks = 0;
 
 async function look() {
   try {
-    const status = await need(`v1/status?top=${limitList.wanted()}`);
+    const status = await need(`v1/status?top=${answers.length ? limitList.wanted() : LIMITS_READ}`);
+    const busiest = [...status.limits];
     if (!looks) await showUser();
     if (looks % HISTORY_EVERY === 0) history = await need(`v1/history?top=${HOURS_MOST}`);
     looks++;
     await addFound(status);
     await addNamed(status);
+    readings.add(status, busiest);
     answers.push(status);
     if (answers.length > RATED_OVER) answers.shift();
     document.querySelector('main').hidden = false;

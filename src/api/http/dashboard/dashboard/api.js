@@ -5,6 +5,7 @@ const PATIENCE_MS = 5000;
 const FIRST_RETRY_MS = 2000;  // doubles with each failure
 const LAST_RETRY_MS = 30e3;
 export const WALK_MS = 60e3;  // the patience for a request that may read every key
+export const LIMITS_READ = 1000;  // the busiest, where the page wants more than it lists
 export const THROTTLE = 'cl.throttle';  // the name under which all of CL.THROTTLE is reported
 
 /**

@@ -1,8 +1,9 @@
 // Numbers, times and terms as text for people.
 /** @import {Terms} from './types.js' */
 
-/** @param {number} value */
+/** NaN stands for a figure that is not known, here and below. @param {number} value */
 export function number(value) {
+  if (Number.isNaN(value)) return '-';
   if (value >= 1e9) return Number((value / 1e9).toPrecision(3)) + ' G';
   if (value >= 1e6) return Number((value / 1e6).toPrecision(3)) + ' M';
   if (value >= 1e4) return Number((value / 1e3).toPrecision(3)) + ' k';
@@ -11,7 +12,7 @@ export function number(value) {
 
 /** A customer's tokens are not abbreviated. @param {number} value */
 export function exact(value) {
-  return value.toLocaleString('en-US', {maximumFractionDigits: value < 100 ? 1 : 0, ...{roundingMode: 'trunc'}});
+  return Number.isNaN(value) ? '-' : value.toLocaleString('en-US', {maximumFractionDigits: value < 100 ? 1 : 0, ...{roundingMode: 'trunc'}});
 }
 
 /** A node's state in plain words. @param {string | null} state */

@@ -1,9 +1,8 @@
 // Reads what is withheld from calendar quotas, and who has used most of theirs.
 /** @import {Checked, KeyUse, Nearest, Reply, Status, Usage} from './types.js' */
-import {Cached, WALK_MS, get, pathOf} from './api.js';
+import {Cached, LIMITS_READ, WALK_MS, get, pathOf} from './api.js';
 import {asked} from './rates.js';
 
-const LIMITS_READ = 1000;  // the busiest, among which quotas are looked for
 const QUOTAS_CHECKED = 50;  // for what is withheld, which takes one page of keys
 const QUOTAS_RANKED = 10;  // for their customers, which takes all keys
 const CUSTOMERS = 8;

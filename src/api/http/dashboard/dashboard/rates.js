@@ -1,17 +1,67 @@
 // Turns the totals in recent status replies into rates. Totals count from each node's start.
-/** @import {Amounts, Bucket, ClusterHistory, Kind, Limit, MeasuredLimit, Status} from './types.js' */
+/** @import {Amounts, Bucket, ClusterHistory, Kind, Limit, MeasuredLimit, Reading, Status} from './types.js' */
 
-/** @param {Limit} limit @param {Limit | undefined} before @param {number} seconds @param {Partial<Amounts>} [hour] @returns {MeasuredLimit} */
-function measure(limit, before, seconds, hour) {
-  const earlier = new Map(before?.buckets.map((bucket) => [bucket.node, bucket]));
-  /**
-   * A total that fell belongs to a node that restarted.
-   * @param {Bucket} bucket @param {(bucket: Bucket) => number | undefined} total
-   */
-  const growth = (bucket, total) => {
-    const then = earlier.get(bucket.node);
-    return then && seconds > 0 ? Math.max(0, (total(bucket) ?? 0) - (total(then) ?? 0)) / seconds : 0;
+const IDLE_BELOW = 0.01;  // tokens a second
+
+/** @param {Limit} limit @param {Bucket} bucket */
+function idOf(limit, bucket) {
+  return `${limit.name} ${isThrottle(limit)} ${bucket.node}`;
+}
+
+/** @param {Status} status @returns {[id: string, bucket: Bucket][]} */
+function bucketsOf({limits, throttle}) {
+  return [...limits, ...throttle ? [throttle] : []].flatMap((limit) => limit.buckets.map((bucket) => [idOf(limit, bucket), bucket]));
+}
+
+/** @param {Bucket | undefined} bucket */
+function requestsOf(bucket) {
+  const {admitted_total: admitted = 0, refused_total: refused = 0, would_refuse_total: shadowed = 0} = bucket?.requests ?? {};
+  return admitted + refused + shadowed;
+}
+
+/** A status has only the busiest limits. A limit's first requests are measured against what it had before it was among them. */
+export class Readings {
+  /** @type {Map<string, Reading>} */
+  #last = new Map();
+  /** @type {Status | undefined} */
+  #previous;
+  #quietAt = 0;  // the last time at which the limits that a status left out were idle
+  #knowsUsed = false;  // whether a status has had all limits that were ever used
+
+  /** Gives a status its `before`. @param {Status} status @param {Limit[]} busiest Its limits, without those that the page has added. */
+  add(status, busiest) {
+    const {as_of_ms: now, node, limits_total: total} = status;
+    const known = new Set(this.#previous?.cluster.members.filter(({state}) => state === 'alive').map(({name}) => name));
+    const unusedAt = this.#knowsUsed ? this.#quietAt : now - 1000 * node.uptime_s;
+    status.before = new Map();
+    for (const [id, bucket] of bucketsOf(status)) {
+      const last = this.#last.get(id);
+      const unread = known.has(bucket.node) ? {at: unusedAt} : {bucket, at: now};
+      status.before.set(id, last ? {bucket: last.bucket, at: Math.max(last.at, this.#quietAt)} : unread);
+      this.#last.set(id, {bucket, at: now});
+    }
+    const complete = busiest.length >= total;
+    if (complete || busiest.some(({buckets}) => buckets.every(({offered_per_s: offered}) => offered < IDLE_BELOW))) this.#quietAt = now;
+    this.#knowsUsed ||= !status.limits_incomplete && (complete || busiest.some((limit) => !asked(limit)));
+    this.#previous = status;
+  }
+}
+
+/**
+ * A figure that is not known is NaN.
+ * @param {Limit} limit @param {(bucket: Bucket) => {then?: Bucket, seconds: number}} since
+ * @param {boolean} rated @param {Partial<Amounts>} [hour] @returns {MeasuredLimit}
+ */
+function measure(limit, since, rated, hour) {
+  /** @param {Bucket} bucket @param {(bucket: Bucket) => number | undefined} total */
+  const gain = (bucket, total) => {
+    const {then} = since(bucket);
+    // Fewer requests than before: the node has restarted, or the limit was declared anew.
+    const base = then && requestsOf(then) <= requestsOf(bucket) ? total(then) ?? 0 : 0;
+    return Math.max(0, (total(bucket) ?? 0) - base);
   };
+  /** @type {typeof gain} */
+  const growth = (bucket, total) => !rated ? NaN : gain(bucket, total) / (since(bucket).seconds || Infinity);
   const buckets = limit.buckets.map((bucket) => {
     /** @param {keyof Bucket & `${string}_total`} field */
     const rate = (field) => growth(bucket, (one) => one[field]);
@@ -30,7 +80,8 @@ function measure(limit, before, seconds, hour) {
       (total, bucket) => total + growth(bucket, (one) => one.requests?.[`${kind}_total`]), 0);
   const requests = {admitted: count('admitted'), refused: count('refused'), would_refuse: count('would_refuse')};
   /** The history is asked for less often, and may lack what the rates have seen. @param {Kind} kind */
-  const inHour = (kind) => Math.max(hour?.[kind] ?? 0, now[kind] * seconds);
+  const inHour = (kind) => Math.max(hour?.[kind] ?? 0,
+      limit.buckets.reduce((total, bucket) => total + gain(bucket, (one) => one[`${kind}_total`]), 0));
   return {...limit, buckets, now, requests, hour: {admitted: inHour('admitted'), refused: inHour('refused'), would_refuse: inHour('would_refuse')}};
 }
 
@@ -45,18 +96,21 @@ const URGENCY = [(limit) => Math.sign(limit.now.refused), (limit) => limit.waiti
  */
 export function measuredLimits(statuses, history) {
   const status = statuses[statuses.length - 1];
-  /** @param {Status} earlier */
-  const secondsSince = (earlier) => (status.as_of_ms - earlier.as_of_ms) / 1000;
-  const oldest = new Map();  // a limit may have been among the busiest in some replies only
+  /** @type {Map<string, Reading | undefined>} */
+  const oldest = new Map();
   for (const earlier of [...statuses].reverse()) {
-    for (const limit of earlier.limits) oldest.set(limit.name, {limit, seconds: secondsSince(earlier)});
+    for (const [id, bucket] of bucketsOf(earlier)) {
+      oldest.set(id, earlier === statuses[0] ? {bucket, at: earlier.as_of_ms} : earlier.before?.get(id));
+    }
   }
+  /** @param {Limit} limit @param {Partial<Amounts>} [hour] */
+  const measured = (limit, hour) => measure(limit, (bucket) => {
+    const {bucket: then, at = 0} = oldest.get(idOf(limit, bucket)) ?? {};
+    return {then, seconds: Math.max(0, status.as_of_ms - at) / 1000};
+  }, statuses.length > 1, hour);
   const hours = new Map(history.limits.map((limit) => [limit.name, limit]));
-  const limits = status.limits.map((limit) => {
-    const before = oldest.get(limit.name);
-    return measure(limit, before.limit, before.seconds, hours.get(limit.name));
-  });
-  if (status.throttle) limits.push(measure(status.throttle, statuses[0].throttle, secondsSince(statuses[0]), history.throttle));
+  const limits = status.limits.map((limit) => measured(limit, hours.get(limit.name)));
+  if (status.throttle) limits.push(measured(status.throttle, history.throttle));
   return limits.sort((a, b) => URGENCY.reduce((found, figure) => found || figure(b) - figure(a), 0) || (a.name < b.name ? -1 : 1));
 }
 
@@ -74,5 +128,5 @@ export function asked(limit) {
 /** @param {MeasuredLimit} limit */
 export function isIdle(limit) {
   return !limit.slots?.in_use && !limit.waiting && !limit.pause &&
-      [limit.now, limit.hour].every((sum) => sum.admitted + sum.refused + sum.would_refuse === 0);
+      limit.hour.admitted + limit.hour.refused + limit.hour.would_refuse === 0;
 }

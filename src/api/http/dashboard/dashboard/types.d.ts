@@ -38,6 +38,9 @@ export type Bucket = {
   requests?: Record<`${Kind}_total`, number>, lent_to?: {node: string, total: number}[],
 } & Partial<Record<`${Kind | 'lent' | 'borrowed'}_total`, number>>;
 
+/** A bucket's totals at a time. Without `bucket`, all were 0. */
+export type Reading = {bucket?: Bucket, at: number};
+
 /** That of `node` for borrowing from `peer`. */
 export interface Breaker {
   node: string;
@@ -143,6 +146,8 @@ export interface Status {
   found_total?: number;
   /** Added by the page: why a limit of the address is not in `limits`. */
   missing?: Map<string, string>;
+  /** Added by the page: the last reading of each bucket before this one. */
+  before?: Map<string, Reading>;
 }
 
 export interface ClusterHistory {
