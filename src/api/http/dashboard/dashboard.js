@@ -2,7 +2,7 @@
 // and draws both. Of the limits it asks only for the busiest, and for those that the address names or searches for.
 // The node serves this file as /dashboard.js, and the modules beside it under /dashboard/.
 import {address, changeAddress} from './dashboard/address.js';
-import {LIMITS_READ, THROTTLE, get, pathOf} from './dashboard/api.js';
+import {LIMITS_READ, THROTTLE, get, pathOf, viewer} from './dashboard/api.js';
 import {TrafficOverview} from './dashboard/charts.js';
 import {drawHealth, drawMembers, drawShards, memberLink} from './dashboard/cluster.js';
 import {by, prose, update} from './dashboard/dom.js';
@@ -31,7 +31,6 @@ const traffic = new TrafficOverview(draw);
 const servers = new ServersOverview(draw);
 const shares = new SharesOverview(draw);
 const quotas = new Quotas(draw);
-let seesTraffic = true;  // a user who is restricted to some keys does not
 
 // For what the page cannot do without.
 async function need(path) {
@@ -46,7 +45,8 @@ async function showUser() {
   const user = await need('v1/user');
   by('name').textContent = user.name || '';
   by('user').hidden = !user.name;
-  seesTraffic = user.keys?.includes('*') ?? true;
+  viewer.allLimits = user.limits.includes('*');
+  viewer.allKeys = user.keys.includes('*');
 }
 
 // Nothing is asked until somebody has signed in.
@@ -122,8 +122,8 @@ function draw() {
   const limits = measuredLimits(answers, history);
   update(by('cluster'), `${status.cluster.name}, seen from ${status.node.name}`);
   const {checked, nearest} = quotas.read(status);
-  drawHealth(status, history, checked, seesTraffic && answers.length > 1 ? limits : undefined);
-  by('traffic').hidden = !seesTraffic;
+  drawHealth(status, history, checked, viewer.allKeys && answers.length > 1 ? limits : undefined);
+  by('traffic').hidden = !viewer.allKeys;
   traffic.draw(limits, history);
   servers.draw(limits);
   shares.draw(status, measuredLimits(answers.slice(-SHARES_RATED_OVER), history));

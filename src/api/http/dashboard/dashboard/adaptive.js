@@ -1,5 +1,6 @@
 // Describes limits with slots or `adapt`, in the words of `brigade limits`.
 /** @import {Ceiling, Limit} from './types.js' */
+import {viewer} from './api.js';
 import {element, separated} from './dom.js';
 import {count, joined, number, span} from './format.js';
 
@@ -22,6 +23,7 @@ export function requestTime(ceilings, name, unit = '') {
 /** "41/44 slots (4..400), 132 ms, unloaded 101". @param {Limit} limit */
 export function presentText({slots, adapt, ceilings, per}) {
   if (ceilings) return joined(['adapts at each node', throttled(ceilings).length && count(throttled(ceilings).length, 'ceiling', 'ceilings')]);
+  if (!viewer.allKeys) return slots ? `-/${slots.in_flight} slots` : 'adapts';
   const now = adapt?.now;
   const range = adapt ? ` (${number(adapt.min)}..${number(adapt.max)})` : '';
   const each = now ? `lowest ${Math.floor(now.limit)} slots` : `${slots?.in_flight} slots each`;

@@ -8,6 +8,9 @@ export const WALK_MS = 60e3;  // the patience for a request that may read every 
 export const LIMITS_READ = 1000;  // the busiest, where the page wants more than it lists
 export const THROTTLE = 'cl.throttle';  // the name under which all of CL.THROTTLE is reported
 
+/** What the token covers. With only some keys, the node hides all traffic. With only some limits or keys, it hides the servers' load. */
+export const viewer = {allLimits: true, allKeys: true};
+
 /**
  * Never rejects.
  * @template T

@@ -3,6 +3,7 @@
 /** @import {Child} from './dom.js' */
 import {throttled} from './adaptive.js';
 import {fragment} from './address.js';
+import {viewer} from './api.js';
 import {by, element, link, separated, table, update} from './dom.js';
 import {clock, count, exact, joined, number, stateText} from './format.js';
 import {isThrottle} from './rates.js';
@@ -137,11 +138,16 @@ function answersMark({shards, clock_wait: clockWait}) {
 function refusalsMark(limits) {
   const refusing = limits.filter(({now, shadow, ceilings = []}) =>
     now.refused > 0 || (!shadow && ceilings.some(({gates = []}) => gates.some((gate) => gate.refused_per_s > 0))));
-  if (!refusing.length) return healthMark('good', 'Nothing is refused', 'In the last few seconds.');
+  if (!refusing.length) return healthMark('good', viewer.allLimits ? 'Nothing is refused' : 'Your limits refuse nothing', 'In the last few seconds.');
   const declared = refusing.filter((limit) => !isThrottle(limit)).length;
   return healthMark('info',
       declared ? count(declared, 'limit refuses', 'limits refuse') : 'CL.THROTTLE refuses',
       ...someOf(refusing.map(({name}) => limitLink(name))));
+}
+
+function viewerMark() {
+  const some = joined([!viewer.allLimits && 'limits', !viewer.allKeys && 'keys'], ' and ');
+  return some && healthMark('info', `You see only some ${some}`, 'Lists leave out the others, and hidden figures are dashes.');
 }
 
 /** Empty if all quotas were checked since the cluster changed, and none has lost tokens. @param {Checked} checked */
@@ -176,7 +182,7 @@ export function drawHealth(status, history, checked, limits) {
       [limits ? refusalsMark(limits) : '', quotasMark(checked)];
   const alive = byUrgency(status.cluster.members).filter(({state}) => state === 'alive');
   update(by('health'), nodesMark(status, history), guestsMark(status.cluster.members), answersMark(status), ...ofLimits,
-      troublesMark(alive), ceilingsMark(status), tokensMark(alive));
+      troublesMark(alive), ceilingsMark(status), tokensMark(alive), viewerMark());
 }
 
 /** A link to the same view at another member. A guest usually listens only on its loopback. @param {Member} member */
@@ -188,7 +194,8 @@ export function memberLink({name, guest, addresses: {http}}) {
 function memberCells(member) {
   const {load} = member;
   const state = member.draining ? 'draining' : member.state;
-  const figures = member.state !== 'alive' ? ['', '', '', ''] :
+  // Every node uses some memory: without any, its load is hidden or has not arrived.
+  const figures = member.state !== 'alive' || !load.memory_bytes ? ['-', '-', '-', '-'] :
       [(100 * load.server.cpu).toFixed(0), (100 * load.server.memory).toFixed(0), number(Math.max(load.net_in_bps, load.net_out_bps) / 1e6),
        load.server_request_ms ? marked(number(load.server_request_ms), load.pressed) : '-'];
   return [memberLink(member), marked(stateText(state) ?? '', state !== 'alive' && state !== 'left'),

@@ -1,5 +1,6 @@
 // The list of recent events: changes by operators, and changes of members and leaders.
 /** @import {ClusterEvent} from './types.js' */
+import {viewer} from './api.js';
 import {by, note, table, update} from './dom.js';
 import {clock, count, joined, stateText} from './format.js';
 
@@ -62,7 +63,8 @@ function grouped(events, names) {
 export function drawEvents(events, all) {
   const rows = grouped([...events].sort((a, b) => b.at_ms - a.at_ms), all ? Infinity : NAMES_FEW)
       .map(({at_ms: at, text, who}) => [clock(at, true), text, who ?? '']);
-  update(by('events'), rows.length ? table([['time'], ['what', 'long'], ['who', 'word']], all ? rows : rows.slice(0, FEW)) : note('None.'));
+  update(by('events'), rows.length ? table([['time'], ['what', 'long'], ['who', 'word']], all ? rows : rows.slice(0, FEW)) :
+      note(viewer.allLimits && viewer.allKeys ? 'None.' : 'None that you may see.'));
   by('all-events').hidden = !all && rows.length <= FEW && !rows.some(([, text]) => text.endsWith('…'));
   update(by('all-events'), all ? 'show fewer' : 'show all');
 }

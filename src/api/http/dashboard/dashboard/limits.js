@@ -2,6 +2,7 @@
 /** @import {ClusterHistory, MeasuredLimit, Status} from './types.js' */
 import {presentText} from './adaptive.js';
 import {address, changeAddress, fragment} from './address.js';
+import {viewer} from './api.js';
 import {by, element, link, note, place, prose, update} from './dom.js';
 import {clock, count, exact, termsText, waitingText} from './format.js';
 import {LimitDetails} from './limit_details.js';
@@ -99,7 +100,7 @@ export class LimitList {
     const wanted = search.trim().toLowerCase();
     const active = declared.filter((limit) => !isIdle(limit)).length;
     const complete = declared.length >= status.limits_total;
-    this.#inUse = complete ? active : Math.min(status.limits_total, Math.max(active, history.limits_total ?? 0));
+    this.#inUse = !viewer.allKeys ? status.limits_total : complete ? active : Math.min(status.limits_total, Math.max(active, history.limits_total ?? 0));
 
     // An idle limit that the address names is listed with the others, unless it was unfolded among the idle ones.
     const staysFolded = (/** @type {string} */ id) => this.#fold.open && this.#fold.contains(this.#lines.get(id)?.box ?? null);
@@ -149,5 +150,6 @@ function emptyNote(search, known, status) {
     return known ? note('No limit has this in its name. ', link(fragment({key: search}), `Look up the key ${search}`)) : note('Searching.');
   }
   return status.limits_total ? note(`No limit had requests ${knownTime(status)}.`) :
+      !viewer.allLimits ? note('Your token covers none of the limits.') :
       note('No limit is declared. ', element('code', '', 'brigade limit apply FILE'), ' declares some.');
 }

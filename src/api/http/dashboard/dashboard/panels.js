@@ -5,6 +5,7 @@
 /** @import {Child, Column} from './dom.js' */
 import {ceilingCell} from './adaptive.js';
 import {keyCell, keyLink} from './address.js';
+import {viewer} from './api.js';
 import {by, element, note, problemNote, prose, table, update} from './dom.js';
 import {clock, count, exact, joined, number, span, termsText} from './format.js';
 import {partUsed} from './quotas.js';
@@ -55,6 +56,7 @@ export function bar(className, part, ...children) {
 
 /** Only spread limits have shares, and lend. @param {MeasuredLimit} limit */
 export function nodesPanel(limit) {
+  if (!limit.buckets.length) return '';
   /** @typedef {[title: string, className: string, cell: (bucket: MeasuredBucket) => Child]} NodeColumn */
   /** @type {NodeColumn[]} */
   const shares = [
@@ -82,7 +84,7 @@ export function ceilingsPanel({name, ceilings}) {
   const rows = heaviest(ceilings, ({rate_per_s: rate, cause, problem, idle}) => idle && !problem ? 0 : rate !== null ? 2 : cause || problem ? 1 : 0).map((ceiling) => {
     const {node, server, latency_ms: latency, since_s: since, cause, why, problem, idle} = ceiling;
     const told = idle && cause ? 'gets no requests' : why + (since === null ? '' : ` (for ${span(since)})`);
-    return [node, ceilingCell(ceiling), ...[server.cpu, server.memory, server.network, server.stalls].map((part) => (100 * part).toFixed(0)),
+    return [node, ceilingCell(ceiling), ...[server.cpu, server.memory, server.network, server.stalls].map((part) => viewer.allLimits ? (100 * part).toFixed(0) : '-'),
             latency ? number(latency) : '',
             element('span', problem ? 'alarm' : cause && !idle ? '' : 'faint', joined([(cause || !problem) && told, problem], '; '))];
   });
@@ -231,7 +233,7 @@ export function declaredPanels(reply, limit) {
     panel(title, table(columns, all.slice(0, ROWS).map(row)), restNote(all.length, `brigade limit get ${limit.name}`));
   return [
     listed('Plans', [['plan', 'wraps'], ['terms', 'wraps'], ['declared keys']], Object.keys(plans),
-        (name) => [name, cell(plans[name]), exact(keysOfPlan.get(name) ?? 0)]),
+        (name) => [name, cell(plans[name]), exact(viewer.allKeys ? keysOfPlan.get(name) ?? 0 : NaN)]),
     listed('Patterns', [['pattern', 'wraps'], ['terms', 'wraps']], match,
         (entry) => [entry.range ? `range ${entry.range}` : `prefix ${entry.prefix}`, cell(entry)]),
     listed('Keys with their own terms', [['key', 'wraps'], ['terms', 'wraps']], keys, (key) => [keyLink(key), cell(termsOfKey[key])])];

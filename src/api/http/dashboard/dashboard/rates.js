@@ -1,7 +1,9 @@
 // Turns the totals in recent status replies into rates. Totals count from each node's start.
 /** @import {Amounts, Bucket, ClusterHistory, Kind, Limit, MeasuredLimit, Reading, Status} from './types.js' */
+import {viewer} from './api.js';
 
 const IDLE_BELOW = 0.01;  // tokens a second
+const HIDDEN = {admitted: NaN, refused: NaN, would_refuse: NaN};
 
 /** @param {Limit} limit @param {Bucket} bucket */
 function idOf(limit, bucket) {
@@ -82,6 +84,7 @@ function measure(limit, since, rated, hour) {
   /** The history is asked for less often, and may lack what the rates have seen. @param {Kind} kind */
   const inHour = (kind) => Math.max(hour?.[kind] ?? 0,
       limit.buckets.reduce((total, bucket) => total + gain(bucket, (one) => one[`${kind}_total`]), 0));
+  if (!viewer.allKeys) return {...limit, buckets, now: HIDDEN, requests: HIDDEN, hour: HIDDEN};
   return {...limit, buckets, now, requests, hour: {admitted: inHour('admitted'), refused: inHour('refused'), would_refuse: inHour('would_refuse')}};
 }
 

@@ -16,7 +16,7 @@ export interface Member {
   region: string;
   zone: string;
   addresses: {http: string};
-  load: {net_in_bps: number, net_out_bps: number, server_request_ms: number | null, offered_per_s: number, pressed: boolean,
+  load: {memory_bytes: number, net_in_bps: number, net_out_bps: number, server_request_ms: number | null, offered_per_s: number, pressed: boolean,
          sync_ms: number, clock_offset_ms: number, server: Server};
   troubles: ('overloaded' | 'slow_disk' | 'slow_loop' | 'slow_network' | 'wrong_clock' |
              'undecided' | 'unknown_limits' | 'wrong_tokens' | 'other_users' | 'no_users' | 'cluster_key' | 'exposed_key')[];
