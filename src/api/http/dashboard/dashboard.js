@@ -105,6 +105,13 @@ by('close-customer').addEventListener('click', () => {
   by('key').focus();
 });
 
+// The address may name a card's limit already, and then its link changes nothing.
+by('customer-cards').addEventListener('click', ({target}) => {
+  if (target.href !== location.href) return;
+  limitList.reveal(target.textContent);
+  draw();
+});
+
 by('search').addEventListener('input', () => {
   changeAddress({search: by('search').value}, 'replace');
   draw();

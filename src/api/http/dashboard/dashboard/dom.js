@@ -34,7 +34,7 @@ export function svgElement(name, attributes, ...children) {
   return made;
 }
 
-/** @param {string} href @param {string} text */
+/** @param {string} href @param {Child} text */
 export function link(href, text) {
   return Object.assign(element('a', '', text), {href});
 }

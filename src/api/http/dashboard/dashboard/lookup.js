@@ -1,14 +1,11 @@
 // Looks a key up in the limits with keys. A lookup takes no tokens, and is repeated only on request.
 /** @import {Explanation, Reply, Status} from './types.js' */
-import {address, fragment} from './address.js';
-import {THROTTLE, get, pathOf} from './api.js';
+import {address, fragment, keyLink, keyText} from './address.js';
+import {THROTTLE, WALK_MS, get, pathOf, viewer} from './api.js';
 import {by, element, link, problemNote, prose, update} from './dom.js';
 import {clock, count, exact, joined, span, termsText, waitingText} from './format.js';
 import {authorText} from './panels.js';
-import {asked} from './rates.js';
 
-const LIMITS_READ = 1000;  // the busiest, among which those with keys are chosen
-const LIMITS_ASKED = 50;
 const AT_ONCE = 4;  // requests
 const CARDS = 6;  // the others are folded
 
@@ -36,7 +33,7 @@ function leftText(left) {
   const wait = (ms) => span(Math.ceil(ms / 1000));
   return joined([remaining !== null && `${exact(remaining)} ${remaining === 1 ? 'token' : 'tokens'}`,
                  left.credit && `including ${exact(left.credit)} credit`,
-                 ends ? `renewed ${clock(ends)}` : joined([next && `next in ${wait(next)}`, full && `full in ${wait(full)}`]),
+                 ends ? `renews ${clock(ends)}` : joined([next && `next in ${wait(next)}`, full && `full in ${wait(full)}`]),
                  slots !== null && `${free} of ${count(slots, 'slot', 'slots')}`]);
 }
 
@@ -90,20 +87,16 @@ function card({limit, reply}) {
       element('dl', '', ...facts.flatMap(([title, text]) => [element('dt', '', title), element('dd', '', text)])));
 }
 
-/** Limits that refuse the key come first, then those that did, then those with terms for it. @param {Result} result */
-function rank({reply: {value}}) {
-  return refuses(value) ? 0 : value?.last_refusal ? 1 : !value?.terms ? 4 : value.terms.source === 'limit' ? 3 : 2;
+/** @param {Result} result */
+function isUntold({reply: {value}}) {
+  return !value || value.state === 'unknown';
 }
 
-/** Chooses the unfolded limits with keys, and then the busiest. @param {Status} status */
-function choose(status) {
-  const keyed = status.limits.filter((limit) => limit.per).sort((a, b) => asked(b) - asked(a)).map(({name}) => name);
-  const complete = status.limits.length >= status.limits_total;
-  /** @param {string} name */
-  const isUnlisted = (name) => !complete && !name.startsWith(THROTTLE) && !status.limits.some((limit) => limit.name === name);
-  const unfolded = address().limits.filter((name) => keyed.includes(name) || isUnlisted(name));
-  const names = [...new Set([...unfolded, ...keyed])];
-  return {names: names.slice(0, LIMITS_ASKED), all: complete && names.length <= LIMITS_ASKED};
+/** The position of the first of these that holds. @param {Result} result @param {string[]} unfolded */
+function rank(result, unfolded) {
+  const {value} = result.reply;
+  return [refuses(value), unfolded.includes(result.limit), value?.last_refusal, isUntold(result),
+          value?.use?.used || value?.left?.next_in_ms, value?.terms?.source !== 'limit', true].findIndex(Boolean);
 }
 
 /** @param {string[]} names @param {string} key @param {number} lookup */
@@ -115,6 +108,7 @@ async function explainAll(names, key, lookup) {
     for (const [i, limit] of waiting) {
       if (lookup !== latest) return;
       results[i] = {limit, reply: await get(`${pathOf('explain', limit)}?key=${encodeURIComponent(key)}`)};
+      if (lookup === latest) update(by('customer-summary'), `Looking: ${10 * Math.floor(10 * i / names.length)} %.`);
     }
   }));
   return results;
@@ -123,22 +117,32 @@ async function explainAll(names, key, lookup) {
 /** @param {string} key @param {number} lookup */
 async function findings(key, lookup) {
   /** @type {Reply<Status>} */
-  const {value: status, problem} = await get(`v1/status?top=${LIMITS_READ}`);
+  const {value: status, problem} = await get('v1/status', WALK_MS);
   if (!status) return {summary: `The lookup failed: ${problem}`, results: []};
   if (status.limits_incomplete) return {summary: 'This node does not know all limits yet. Look the key up at another one.', results: []};
-  const {names, all} = choose(status);
-  // CL.THROTTLE has no declared terms, so it can tell only its last refusal of the key.
-  const throttle = status.throttle && asked(status.throttle) && !names.includes(THROTTLE) ? [THROTTLE] : [];
-  const results = await explainAll([...names, ...throttle], key, lookup);
+  const names = status.limits.filter(({per}) => per).map(({name}) => name);
+  // CL.THROTTLE and gates have no terms for a key, so they can tell only their last refusal of it.
+  const others = [...status.limits.filter(({per, ceilings}) => !per && ceilings).map(({name}) => name), ...status.throttle ? [THROTTLE] : []];
+  const results = await explainAll([...new Set([...names, ...others])], key, lookup);
   const declared = results.slice(0, names.length);
   const refusing = declared.filter(({reply}) => refuses(reply.value) && !reply.value?.shadow).length;
-  const unknown = declared.filter(({reply}) => !reply.value || reply.value.state === 'unknown').length;
-  const summary = joined([
-    names.length ? `At ${clock(status.as_of_ms, true)}, ${refusing || 'none'} of ${count(names.length, 'limit', 'limits')} with keys ` +
-        `${refusing > 1 ? 'refuse' : 'refuses'} this key${unknown ? `, and ${unknown} could not tell` : ''}.` : all && 'No limit has keys.',
-    !all && 'Only the busiest limits were asked. To ask another one, unfold it and look the key up again.'], ' ');
+  const untold = declared.filter(isUntold).length;
+  const told = names.length - untold;
+  const verdict = joined([
+    told && `${refusing || 'none'} of ${count(told, 'limit', 'limits')} with keys ${refusing > 1 ? 'refuse' : 'refuses'} this key`,
+    untold && `${count(untold, 'limit', 'limits')} could not tell`], ', and ');
+  const summary = joined([verdict ? `At ${clock(status.as_of_ms, true)}, ${verdict}.` : 'No limit with keys was found.',
+                          !viewer.allLimits && 'Only the limits that you may see were asked.'], ' ');
   const shown = [...declared, ...results.slice(names.length).filter(({reply}) => reply.value?.last_refusal)];
-  return {summary, results: shown.sort((a, b) => rank(a) - rank(b) || (a.limit < b.limit ? -1 : 1))};
+  const unfolded = address().limits;
+  return {summary, results: shown.sort((a, b) => rank(a, unfolded) - rank(b, unfolded) || (a.limit < b.limit ? -1 : 1))};
+}
+
+/** Copying may add spaces to a key, and the commands' tables double its backslashes. @param {string} key */
+function otherSpelling(key) {
+  const meant = key.trim().replaceAll('\\\\', '\\');
+  const oddities = joined([key !== key.trim() && 'a space at its start or end', key.includes('\\\\') && 'a doubled backslash'], ' and ');
+  return meant && oddities ? [`This key has ${oddities}, so it is not the key `, keyLink(meant), '.'] : [];
 }
 
 /** Looks up the key of the address, or hides the result if the address has none. */
@@ -148,7 +152,8 @@ export async function lookUp() {
   /** @type {HTMLInputElement} */ (by('key')).value = key;
   by('customer').hidden = !key;
   by('customer-cards').replaceChildren();
-  update(by('customer-key'), key);
+  update(by('customer-key'), keyText(key));
+  update(by('customer-spelling'), ...otherSpelling(key));
   update(by('customer-summary'), key && 'Looking.');
   if (!key) return;
   const {summary, results} = await findings(key, lookup);
