@@ -82,7 +82,7 @@ function follow() {
   by('search').value = search;
   if (isNewKey) lookUp();
   if (isNewKey && key) by('customer').scrollIntoView({block: 'nearest'});
-  else limitList.reveal(limits.find((name) => !unfolded.includes(name)) ?? '');
+  limitList.reveal(isNewKey && key ? '' : limits.find((name) => !unfolded.includes(name)) ?? '');
   draw();
 }
 
@@ -185,7 +185,8 @@ async function addFound(status) {
 async function addNamed(status) {
   const listed = new Set([...status.limits.map(({name}) => name), ...status.throttle ? [THROTTLE, `${THROTTLE}/`] : []]);
   status.missing = new Map();
-  await Promise.all(address().limits.filter((name) => !listed.has(name)).slice(0, NAMED_MOST).map(async (name) => {
+  const {limits, chart, servers, shares} = address();
+  await Promise.all([...new Set([chart, servers, shares, ...limits])].filter((name) => name && !listed.has(name)).slice(0, NAMED_MOST).map(async (name) => {
     const {value, problem} = await get(pathOf('buckets', name));
     if (value) status.limits.push(value);
     else status.missing.set(name, problem);

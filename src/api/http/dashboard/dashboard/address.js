@@ -1,28 +1,48 @@
-// The fragment of the page's address, which says what is shown: #limit=api&limit=login&key=bob&search=log.
+// The fragment of the page's address, which says what is shown: #limit=api&limit=login&key=bob&search=log&chart=api&span=hour.
 // Browsers do not send a fragment, so keys stay out of access logs.
 import {element, link} from './dom.js';
 import {escaped} from './format.js';
 
-/** @typedef {{limits: string[], key: string, search: string}} Address The unfolded limits, the lookup and the search. */
+/** @typedef {'chart' | 'servers' | 'shares'} Chart The field that names a section's limit. */
+/** @typedef {{limits: string[]} & Record<'key' | 'search' | 'span' | Chart, string>} Address `limits` are the unfolded ones. */
 
 /** @returns {Address} */
 export function address() {
   const fields = new URLSearchParams(location.hash.slice(1));
-  return {limits: [...new Set(fields.getAll('limit'))].filter(Boolean), key: fields.get('key') ?? '', search: fields.get('search') ?? ''};
+  const [key, search, chart, servers, shares, span] = ['key', 'search', 'chart', 'servers', 'shares', 'span'].map((name) => fields.get(name) ?? '');
+  return {limits: [...new Set(fields.getAll('limit'))].filter(Boolean), key, search, chart, servers, shares, span};
 }
 
-/** @param {Partial<Address>} fields */
-export function fragment({limits = [], key, search}) {
-  const fields = new URLSearchParams(limits.map((name) => ['limit', name]));
-  if (key) fields.set('key', key);
-  if (search) fields.set('search', search);
-  return `#${fields}`;
+/** The charts stay as they are, unless the fields name them. @param {Partial<Address>} fields */
+export function fragment(fields) {
+  const {limits, ...single} = {...address(), limits: [], key: '', search: '', ...fields};
+  return `#${new URLSearchParams([...limits.map((name) => ['limit', name]), ...Object.entries(single).filter(([, value]) => value)])}`;
 }
 
 /** Changes the address without a `hashchange` event. @param {Partial<Address>} changes @param {'push' | 'replace'} how */
 export function changeAddress(changes, how) {
   const next = fragment({...address(), ...changes});
   if (next !== fragment(address())) history[`${how}State`](null, '', next === '#' ? location.pathname + location.search : next);
+}
+
+/** A checkbox for the span of all charts. */
+export class SpanSwitch {
+  #box;
+
+  /** @param {HTMLInputElement} box @param {() => void} redraw */
+  constructor(box, redraw) {
+    this.#box = box;
+    box.addEventListener('change', () => {
+      changeAddress({span: box.checked ? 'hour' : ''}, 'replace');
+      redraw();
+    });
+  }
+
+  /** Sets the checkbox, and returns whether the charts show the whole hour. */
+  draw() {
+    this.#box.checked = address().span === 'hour';
+    return this.#box.checked;
+  }
 }
 
 /** A key as it is typed. Quotes show the spaces around it, and a frame sets an escape apart from a backslash. @param {string} key */

@@ -1,6 +1,7 @@
 // Line charts over time. The curves are SVG that stretches to any width, and the labels are HTML around it.
 /** @import {ClusterHistory, Kind, Level, LevelField, LimitHistory} from './types.js' */
 /** @import {MeasuredLimit, Point, Reply, ServerHistory, Shares} from './types.js' */
+import {SpanSwitch, address, changeAddress} from './address.js';
 import {Cached, get, pathOf} from './api.js';
 import {by, element, noChart, note, problemNote, svgElement, update} from './dom.js';
 import {clock, exact, joined, number} from './format.js';
@@ -140,8 +141,7 @@ function summed(limits) {
  */
 export class TrafficOverview {
   #choice = /** @type {HTMLSelectElement} */ (by('charted'));
-  #wholeHour = /** @type {HTMLInputElement} */ (by('traffic-hour'));
-  #chosen = '';
+  #span;
   /** @type {string[]} */
   #names = [];
   #sum;
@@ -149,9 +149,9 @@ export class TrafficOverview {
   /** @param {() => void} redraw */
   constructor(redraw) {
     this.#sum = new Cached(() => this.#load(), redraw);
-    this.#wholeHour.addEventListener('change', redraw);
+    this.#span = new SpanSwitch(/** @type {HTMLInputElement} */ (by('traffic-hour')), redraw);
     this.#choice.addEventListener('change', () => {
-      this.#chosen = this.#choice.value;
+      changeAddress({chart: this.#choice.value}, 'replace');
       redraw();
     });
   }
@@ -172,20 +172,21 @@ export class TrafficOverview {
   draw(limits, history) {
     const weight = (/** @type {MeasuredLimit} */ {hour}) => hour.admitted + hour.refused;
     const active = limits.filter((limit) => !isIdle(limit)).sort((a, b) => weight(b) - weight(a));
-    const charted = this.#chosen ? limits.filter(({name}) => name === this.#chosen) :
+    const chosen = address().chart;
+    const charted = chosen ? limits.filter(({name}) => name === chosen) :
         active.slice(0, LIMITS_SUMMED);
     const all = Math.max(active.length, history.limits_total ?? 0) > LIMITS_SUMMED ?
         `the ${LIMITS_SUMMED} busiest limits` : 'all limits';
-    const names = [...new Set(['', this.#chosen, ...active.map(({name}) => name)])].sort();
+    const names = [...new Set(['', chosen, ...active.map(({name}) => name)])].sort();
     update(this.#choice, ...names.map((name) => new Option(name || all, name)));
-    if (this.#choice.value !== this.#chosen) this.#choice.value = this.#chosen;
+    if (this.#choice.value !== chosen) this.#choice.value = chosen;
     this.#names = [...new Set(charted.map(({name}) => name))].sort();
-    const reply = this.#sum.read(Math.max(SUMMED_EVERY_MS, MS_PER_LIMIT * this.#names.length), joined([this.#chosen, this.#names.length]));
+    const reply = this.#sum.read(Math.max(SUMMED_EVERY_MS, MS_PER_LIMIT * this.#names.length), joined([chosen, this.#names.length]));
     const figures = KINDS.slice(0, 2).map((kind) => element('p', kind,
-        element('b', '', exact(charted.reduce((sum, {requests}) => sum + requests[kind], 0))),
+        element('b', '', exact(charted.reduce((sum, {requests}) => sum + requests[kind], chosen && !charted.length ? NaN : 0))),
         ` ${kind}/s now`));
     update(by('traffic-chart'), element('div', 'figures', ...figures),
-        trafficChart(reply?.value ?? [], 'Requests', this.#wholeHour.checked) || noChart(reply, 'requests'), problemNote(reply),
+        trafficChart(reply?.value ?? [], 'Requests', this.#span.draw()) || noChart(reply, 'requests'), problemNote(reply),
         note('Whatever its cost, a request counts once in each limit that it names.'));
   }
 }

@@ -1,8 +1,8 @@
 // The controls of a section that shows the history of one limit.
 /** @import {LimitHistory, MeasuredLimit, Reply} from './types.js' */
-import {address} from './address.js';
+import {SpanSwitch, address, changeAddress} from './address.js';
 import {Cached, get, pathOf} from './api.js';
-import {update} from './dom.js';
+import {by, update} from './dom.js';
 
 const EVERY_MS = 1000;
 const MS_PER_NODE = 20;  // the history of a large cluster is large
@@ -10,21 +10,22 @@ const MS_PER_NODE = 20;  // the history of a large cluster is large
 export class LimitChoice {
   #section;
   #menu;
-  #wholeHour;
-  #chosen = '';
+  #span;
+  #field;
   #shown = '';
   /** @type {Cached<LimitHistory & {name: string}>} */
   #history;
 
-  /** @param {HTMLElement} section @param {() => void} redraw */
-  constructor(section, redraw) {
+  /** @param {'servers' | 'shares'} field Of the address, and the id of the section. @param {() => void} redraw */
+  constructor(field, redraw) {
+    const section = by(field);
+    this.#field = field;
     this.#section = section;
     this.#menu = /** @type {HTMLSelectElement} */ (section.querySelector('select'));
-    this.#wholeHour = /** @type {HTMLInputElement} */ (section.querySelector('input'));
+    this.#span = new SpanSwitch(/** @type {HTMLInputElement} */ (section.querySelector('input')), redraw);
     this.#history = new Cached(() => get(pathOf('history', this.#shown)), redraw);
-    this.#wholeHour.addEventListener('change', redraw);
     this.#menu.addEventListener('change', () => {
-      this.#chosen = this.#menu.value;
+      changeAddress({[field]: this.#menu.value}, 'replace');
       redraw();
     });
   }
@@ -36,8 +37,8 @@ export class LimitChoice {
   among(limits) {
     const weight = (/** @type {MeasuredLimit} */ {hour}) => hour.admitted + hour.refused;
     const offered = limits.filter(({buckets}) => buckets.length).sort((a, b) => weight(b) - weight(a));
-    const limit = [this.#chosen, ...address().limits].flatMap((name) => offered.find((one) => one.name === name) ?? [])[0] ?? offered[0];
-    const wholeHour = this.#wholeHour.checked;
+    const limit = [address()[this.#field], ...address().limits].flatMap((name) => offered.find((one) => one.name === name) ?? [])[0] ?? offered[0];
+    const wholeHour = this.#span.draw();
     this.#section.hidden = !limit;
     if (!limit) return {wholeHour};
     this.#shown = limit.name;

@@ -1,7 +1,7 @@
 // The inside of an unfolded limit. It requests what it shows, and the more a request costs a node, the less often.
 /** @import {Bans, Declaration, LimitHistory, MeasuredLimit, Override, Refused, Status, Usage} from './types.js' */
 import {whyLine} from './adaptive.js';
-import {fragment} from './address.js';
+import {SpanSwitch, fragment} from './address.js';
 import {Cached, pathOf} from './api.js';
 import {levelChart, trafficChart} from './charts.js';
 import {element, link, note, problemNote, update} from './dom.js';
@@ -25,6 +25,7 @@ export class LimitDetails {
   #levels = element('div');
   #wholeHour = Object.assign(element('input'), {type: 'checkbox'});
   #hourSwitch = element('label', 'faint', this.#wholeHour, ' whole hour');
+  #span;
   #rest = element('div');
   #counts = 0;  // how often the user asked for the largest users
   #declared = 0;  // the times of the last changes, which outlast the status' short list of events
@@ -46,7 +47,7 @@ export class LimitDetails {
     /** @type {Cached<{overrides: Override[]}>} */
     this.overrides = new Cached(`v1/overrides?${query}`, redraw);
     this.box.append(this.#levels, this.#hourSwitch, this.#rest);
-    this.#wholeHour.addEventListener('change', redraw);
+    this.#span = new SpanSwitch(this.#wholeHour, redraw);
     this.box.addEventListener('click', ({target}) => {
       if (target instanceof Element && target.matches('.count-again')) {
         this.#counts++;
@@ -63,7 +64,7 @@ export class LimitDetails {
     const {points = [], levels = []} = history?.value ?? {};
     const charted = adapts && levels.length > 1;
     this.#hourSwitch.hidden = !charted;
-    update(this.#levels, whyLine(limit), charted ? levelChart(levels, limit, this.#wholeHour.checked) : '');
+    update(this.#levels, whyLine(limit), charted ? levelChart(levels, limit, this.#span.draw()) : '');
     const panels = isThrottle(limit) ? this.#throttlePanels() : this.#limitPanels(limit, status);
     update(this.#rest, element('div', '', trafficChart(points, 'Tokens'), problemNote(history)),
         element('div', 'panels', ceilingsPanel(limit), ...panels, nodesPanel(limit)),

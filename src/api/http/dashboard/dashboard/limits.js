@@ -10,6 +10,7 @@ import {isIdle, isThrottle} from './rates.js';
 
 export const LINES_MOST = 200;  // the search finds the others
 const LINES_SPARE = 20;  // limits that are requested beyond those in use
+const REVEAL_MS = 10e3;  // for which the sections above a limit may still grow
 
 /** @param {MeasuredLimit} limit */
 function titleOf(limit) {
@@ -72,13 +73,15 @@ export class LimitList {
   #fold = /** @type {HTMLDetailsElement} */ (by('idle'));
   #notes = element('div');
   #inUse = 0;  // limits that had requests in the last hour
-  #reveal = '';  // a limit to scroll to
+  #reveal = '';  // a limit to keep in view
+  #revealedAt = Infinity;
   #redraw;
 
   /** @param {() => void} redraw */
   constructor(redraw) {
     this.#redraw = redraw;
     this.#fold.addEventListener('toggle', redraw);
+    for (const input of ['wheel', 'pointerdown', 'keydown']) addEventListener(input, () => this.reveal(''), {passive: true});
   }
 
   /** How many limits the next status should have. */
@@ -86,9 +89,10 @@ export class LimitList {
     return this.#fold.open ? LINES_MOST : Math.min(LINES_MOST, this.#inUse + LINES_SPARE);
   }
 
-  /** Scrolls to a limit as soon as it is shown. @param {string} name */
+  /** Keeps a limit in view while the page loads, unless the user takes over. @param {string} name */
   reveal(name) {
     this.#reveal = name;
+    this.#revealedAt = Infinity;
   }
 
   /** @param {Status} status @param {MeasuredLimit[]} limits @param {ClusterHistory} history */
@@ -124,7 +128,7 @@ export class LimitList {
         return line.draw(limit, status, isNamed(limit));
       }), ...left > 0 ? [note(`${left} more: the search finds them.`)] : []];
     };
-    update(this.#notes, ...open.flatMap((name) => status.missing?.has(name) ? [element('p', 'alarm', ...prose(`${name}: ${status.missing.get(name)}`))] : []),
+    update(this.#notes, ...[...status.missing ?? []].map(([name, problem]) => element('p', 'alarm', ...prose(`${name}: ${problem}`))),
         status.limits_incomplete ? note('This node does not know all limits yet.') :
         found.length ? '' : emptyNote(search.trim(), known, status));
     place(by('limits'), [this.#notes, ...boxes(found, total)]);
@@ -132,9 +136,9 @@ export class LimitList {
     update(by('idle-count'), `${count(idleTotal, 'limit', 'limits')} had no requests ${knownTime(status)}`);
     place(by('idle-limits'), this.#fold.open ? boxes(idle, idleTotal) : []);
     this.#lines = lines;
-    if (lines.has(this.#reveal)) {
-      lines.get(this.#reveal)?.box.scrollIntoView({block: 'nearest'});
-      this.#reveal = '';
+    if (lines.has(this.#reveal) && Date.now() - this.#revealedAt < REVEAL_MS) {
+      lines.get(this.#reveal)?.box.scrollIntoView();
+      this.#revealedAt = Math.min(this.#revealedAt, Date.now());
     }
   }
 }

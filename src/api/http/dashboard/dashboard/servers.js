@@ -29,7 +29,7 @@ export class ServersOverview {
 
   /** @param {() => void} redraw */
   constructor(redraw) {
-    this.#choice = new LimitChoice(by('servers'), redraw);
+    this.#choice = new LimitChoice('servers', redraw);
   }
 
   /** @param {MeasuredLimit[]} limits */

@@ -63,7 +63,7 @@ export class SharesOverview {
 
   /** @param {() => void} redraw */
   constructor(redraw) {
-    this.#choice = new LimitChoice(by('shares'), redraw);
+    this.#choice = new LimitChoice('shares', redraw);
   }
 
   /** @param {Status} status @param {MeasuredLimit[]} limits */
