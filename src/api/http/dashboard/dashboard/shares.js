@@ -33,6 +33,21 @@ function sharesTable({name, buckets, effective, ceilings}, styleOf) {
           moreNote(buckets.length, name)];
 }
 
+/**
+ * A node that restarts forgets its loans, and only the other side's totals still have them.
+ * @param {MeasuredLimit['buckets']} buckets @param {Loan[]} made @returns {Loan[]}
+ */
+function unpairedLoans(buckets, made) {
+  /** @param {'lender' | 'borrower'} side @param {string} node @param {number} total @param {number} rate */
+  const rest = (side, node, total, rate) => {
+    const unpaired = made.reduce((left, loan) => left - (loan[side] === node ? loan.total : 0), total);
+    // The nodes do not report at the same moment.
+    return unpaired >= 1 + (rate || 0) ? [{lender: 'unknown', borrower: 'unknown', [side]: node, total: unpaired, rate: NaN}] : [];
+  };
+  return buckets.flatMap((one) => [...rest('borrower', one.node, one.borrowed_total ?? 0, one.borrowed),
+                                   ...rest('lender', one.node, one.lent_total ?? 0, one.lent)]);
+}
+
 /** Pairs whose breaker is not closed come first. @param {MeasuredLimit} limit @param {Breaker[]} breakers @param {StyleOf} styleOf */
 function loansTable({name, buckets}, breakers, styleOf) {
   const tripped = breakers.filter(({state}) => state !== 'closed');
@@ -43,10 +58,10 @@ function loansTable({name, buckets}, breakers, styleOf) {
   const withLoans = new Set(made.map(breakerOf));
   const stopped = tripped.filter((breaker) => !withLoans.has(breaker))
       .map(({node, peer}) => ({lender: peer, borrower: node, total: NaN, rate: 0}));
-  const loans = [...stopped, ...made].sort((a, b) =>
-    Number(!breakerOf(a)) - Number(!breakerOf(b)) || b.rate - a.rate || b.total - a.total);
-  if (!loans.length) return [note('No node has lent tokens yet.')];
-  const most = loans.reduce((largest, {rate}) => Math.max(largest, rate), 0);
+  const loans = [...stopped, ...made, ...unpairedLoans(buckets, made)].sort((a, b) =>
+    Number(!breakerOf(a)) - Number(!breakerOf(b)) || (b.rate || 0) - (a.rate || 0) || b.total - a.total);
+  if (!loans.length) return [note('No node has lent or borrowed tokens since it started.')];
+  const most = loans.reduce((largest, {rate}) => Math.max(largest, rate || 0), 0);
   const rows = loans.slice(0, ROWS).map((loan) => {
     const breaker = breakerOf(loan);
     return [element('span', '', nodeName(loan.lender, styleOf), ' → ', nodeName(loan.borrower, styleOf)),
