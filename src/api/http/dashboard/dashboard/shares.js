@@ -23,8 +23,13 @@ function moreNote(total, limit) {
 
 /** Of many nodes, those with the largest shares. @param {MeasuredLimit} limit @param {StyleOf} styleOf */
 function sharesTable({name, buckets, effective, ceilings}, styleOf) {
-  const rows = heaviest(buckets, ({size = 0}) => size).map((bucket) => [
-    nodeName(bucket.node, styleOf), (100 * (bucket.size ?? 0) / (effective?.burst || 1)).toFixed(0),
+  const shown = heaviest(buckets, ({size = 0}) => size);
+  const sizeOf = (/** @type {typeof buckets} */ some) => some.reduce((sum, {size = 0}) => sum + size, 0);
+  const whole = Math.max(effective?.burst ?? 0, sizeOf(buckets)) || 1;
+  /** Rounding the running sum keeps the total at 100. @param {number} rows */
+  const percentOf = (rows) => Math.round(100 * sizeOf(shown.slice(0, rows)) / whole);
+  const rows = shown.map((bucket, i) => [
+    nodeName(bucket.node, styleOf), String(percentOf(i + 1) - percentOf(i)),
     number(bucket.asked), number(bucket.admitted), number(bucket.borrowed), ...ceilings ? [requestTime(ceilings, bucket.node)] : []]);
   /** @type {import('./dom.js').Column[]} */
   const ofServers = ceilings ? [['request', '', 'ms']] : [];
