@@ -86,12 +86,8 @@ function copyAttributes(target, source) {
   }
 }
 
-/**
- * Gives `parent` these children by changing only what differs, so that a redraw keeps the keyboard's focus and selected
- * text. It does not copy event listeners.
- * @param {Node} parent @param {Child[]} children
- */
-export function update(parent, ...children) {
+/** @param {Node} parent @param {Child[]} children */
+function patch(parent, children) {
   const wanted = nodes(children);
   wanted.forEach((child, i) => {
     const present = parent.childNodes[i];
@@ -101,12 +97,27 @@ export function update(parent, ...children) {
       present.replaceWith(child);
     } else if (present instanceof Element && child instanceof Element) {
       copyAttributes(present, child);
-      update(present, ...child.childNodes);
+      patch(present, [...child.childNodes]);
     } else if (present.nodeValue !== child.nodeValue) {
       present.nodeValue = child.nodeValue;
     }
   });
   while (parent.childNodes.length > wanted.length) parent.lastChild?.remove();
+}
+
+/**
+ * Gives `parent` these children by changing only what differs, so that a redraw keeps the keyboard's focus and selected
+ * text. It does not copy event listeners.
+ * @param {Element} parent @param {Child[]} children
+ */
+export function update(parent, ...children) {
+  const focused = parent.querySelector('a:focus');
+  const [href, scope] = [focused?.getAttribute('href'), focused?.closest('table') ?? parent];
+  patch(parent, children);
+  if (!(focused instanceof HTMLElement) || (focused.isConnected && focused.getAttribute('href') === href)) return;
+  // The rows have moved, and the focus follows its link.
+  focused.blur();
+  [...scope.querySelectorAll('a')].find((one) => one.getAttribute('href') === href)?.focus({preventScroll: true});
 }
 
 /**
