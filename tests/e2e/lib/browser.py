@@ -90,11 +90,11 @@ class Page:
     def click(self, selector):
         assert self.run(f"document.querySelector({json.dumps(selector)}).click(); true"), f"the page has no {selector}"
 
-    def fits(self):
+    def fits(self, width=390):
         """Checks that nothing is wider than a phone's screen, and then returns to a large one."""
-        self.look(390, 844)
+        self.look(width, 844)
         wide = self.run("[document.documentElement, ...document.querySelectorAll('.limit > div, section')]"
-                        ".filter((box) => box.scrollWidth > Math.min(box.clientWidth, 390)).map((box) => box.innerText)")
+                        f".filter((box) => box.scrollWidth > Math.min(box.clientWidth, {width})).map((box) => box.innerText)")
         assert wide == [], wide
         self.look(1280, 900)
 
