@@ -1,6 +1,7 @@
 // The cluster as this node sees it: asks for /v1/status once a second, now and then for /v1/history,
 // and draws both. Of the limits it asks only for the busiest, and for those that the address names or searches for.
 // The node serves this file as /dashboard.js, and the modules beside it under /dashboard/.
+/** @import {ClusterHistory, Limit, Reply, Status} from './dashboard/types.js' */
 import {address, changeAddress} from './dashboard/address.js';
 import {LIMITS_READ, THROTTLE, get, pathOf, viewer} from './dashboard/api.js';
 import {TrafficOverview} from './dashboard/charts.js';
@@ -23,8 +24,11 @@ const SHARES_RATED_OVER = 3;  // answers, since a share moves within seconds
 const HOURS_MOST = 500;  // limits in the history
 const NAMED_MOST = 20;  // limits of the address that are asked for one by one
 
+const main = /** @type {HTMLElement} */ (document.querySelector('main'));
+/** @type {Status[]} */
 const answers = [];  // the last ones, oldest first
 const readings = new Readings();
+/** @type {ClusterHistory} */
 let history = {members: [], events: [], limits: []};
 const limitList = new LimitList(draw);
 const traffic = new TrafficOverview(draw);
@@ -32,16 +36,22 @@ const servers = new ServersOverview(draw);
 const shares = new SharesOverview(draw);
 const quotas = new Quotas(draw);
 
-// For what the page cannot do without.
+/** @param {string} id */
+function input(id) {
+  return /** @type {HTMLInputElement} */ (by(id));
+}
+
+/** For what the page cannot do without. @template T @param {string} path @returns {Promise<T>} */
 async function need(path) {
   const {value, problem, code} = await get(path);
-  if (!value) throw Object.assign(new Error(problem), {code});
+  if (!value) throw new Error(problem, {cause: code});
   return value;
 }
 
 // ---- who looks: the token stays in this tab, and goes with it ----
 
 async function showUser() {
+  /** @type {{name: string | null, limits: string[], keys: string[]}} */
   const user = await need('v1/user');
   by('name').textContent = user.name || '';
   by('user').hidden = !user.name;
@@ -49,9 +59,9 @@ async function showUser() {
   viewer.allKeys = user.keys.includes('*');
 }
 
-// Nothing is asked until somebody has signed in.
+/** Nothing is asked until somebody has signed in. @param {string} refusal */
 function askForToken(refusal) {
-  document.querySelector('main').hidden = true;
+  main.hidden = true;
   update(by('refusal'), ...prose(sessionStorage.getItem('token') ? refusal : ''));
   by('login').hidden = false;
   by('token').focus();
@@ -60,7 +70,7 @@ function askForToken(refusal) {
 
 by('login').addEventListener('submit', (event) => {
   event.preventDefault();
-  sessionStorage.setItem('token', by('token').value.replace(/[^\x21-\x7e]/g, ''));
+  sessionStorage.setItem('token', input('token').value.replace(/[^\x21-\x7e]/g, ''));
   location.reload();
 });
 
@@ -72,6 +82,7 @@ by('leave').addEventListener('click', () => {
 // ---- the address ----
 
 let shownKey = '';
+/** @type {string[]} */
 let unfolded = [];  // the limits of the address at the last redraw
 
 // Shows what the address says, after a link, the back button or the first answer.
@@ -79,13 +90,14 @@ function follow() {
   const {limits, key, search} = address();
   const isNewKey = key !== shownKey;
   shownKey = key;
-  by('search').value = search;
+  input('search').value = search;
   if (isNewKey) lookUp();
   if (isNewKey && key) by('customer').scrollIntoView({block: 'nearest'});
   limitList.reveal(isNewKey && key ? '' : limits.find((name) => !unfolded.includes(name)) ?? '');
   draw();
 }
 
+/** @param {string} key */
 function changeKey(key) {
   changeAddress({key}, 'push');
   shownKey = key;
@@ -97,7 +109,7 @@ addEventListener('hashchange', () => answers.length && follow());
 
 by('lookup').addEventListener('submit', (event) => {
   event.preventDefault();
-  changeKey(by('key').value);
+  changeKey(input('key').value);
 });
 
 by('close-customer').addEventListener('click', () => {
@@ -107,18 +119,19 @@ by('close-customer').addEventListener('click', () => {
 
 // The address may name a card's limit already, and then its link changes nothing.
 by('customer-cards').addEventListener('click', ({target}) => {
-  if (target.href !== location.href) return;
+  if (!(target instanceof HTMLAnchorElement) || target.href !== location.href) return;
   limitList.reveal(target.textContent);
   draw();
 });
 
 by('search').addEventListener('input', () => {
-  changeAddress({search: by('search').value}, 'replace');
+  changeAddress({search: input('search').value}, 'replace');
   draw();
 });
 
 // ---- all of it ----
 
+/** @param {string} button */
 function isExpanded(button) {
   return by(button).ariaExpanded === 'true';
 }
@@ -138,7 +151,7 @@ function draw() {
   limitList.draw(status, limits, history);
   drawEvents([...status.events, ...history.events], isExpanded('all-events'));
   drawMembers(status.cluster.members, isExpanded('all-members'));
-  drawShards(status, by('shards').open);
+  drawShards(status, by('shards').hasAttribute('open'));
   unfolded = address().limits;
   document.title = [shownKey || unfolded.join(', '), `Brigade ${status.cluster.name}`].filter(Boolean).join(' · ');
 }
@@ -155,25 +168,28 @@ by('recount').addEventListener('click', () => {
   draw();
 });
 
+/** @param {string} text @param {(Node | string)[]} outage */
 function say(text, ...outage) {
   update(by('freshness'), ...prose(text));
   update(by('outage'), ...outage);
   by('outage').hidden = !outage.length;
-  document.querySelector('main').className = outage.length ? 'old' : '';
+  main.className = outage.length ? 'old' : '';
 }
 
-// A page may ask its own node only: others have theirs.
+/** A page may ask its own node only: others have theirs. @param {Status} status */
 function others(status) {
   const alive = status.cluster.members.filter((member) => member.name !== status.node.name && member.state === 'alive' && !member.guest);
   return alive.flatMap((member, i) => [i ? ' ' : ' Ask another one: ', memberLink(member)]);
 }
 
-// Adds the limits that are searched for, and their last hour, where the answer lacks some limits.
+/** Adds the limits that are searched for, and their last hour, where the answer lacks some limits. @param {Status} status */
 async function addFound(status) {
   const wanted = address().search.trim().toLowerCase();
   if (!wanted || status.limits.length >= status.limits_total) return;
   const query = `top=${LINES_MOST}&search=${encodeURIComponent(wanted)}`;
+  /** @type {[Status, ClusterHistory]} */
   const [found, hours] = await Promise.all([need(`v1/status?${query}`), need(`v1/history?${query}`)]);
+  /** @template {{name: string}} T @param {T[][]} lists */
   const merged = (...lists) => [...new Map(lists.flat().map((limit) => [limit.name, limit])).values()];
   status.limits = merged(found.limits, status.limits);
   history.limits = merged(history.limits, hours.limits);
@@ -181,15 +197,16 @@ async function addFound(status) {
   status.found_total = found.limits_total;
 }
 
-// Adds the limits that the address names and the answer lacks.
+/** Adds the limits that the address names and the answer lacks. @param {Status} status */
 async function addNamed(status) {
   const listed = new Set([...status.limits.map(({name}) => name), ...status.throttle ? [THROTTLE, `${THROTTLE}/`] : []]);
-  status.missing = new Map();
+  const missing = status.missing = new Map();
   const {limits, chart, servers, shares} = address();
   await Promise.all([...new Set([chart, servers, shares, ...limits])].filter((name) => name && !listed.has(name)).slice(0, NAMED_MOST).map(async (name) => {
+    /** @type {Reply<Limit>} */
     const {value, problem} = await get(pathOf('buckets', name));
     if (value) status.limits.push(value);
-    else status.missing.set(name, problem);
+    else missing.set(name, problem);
   }));
 }
 
@@ -197,6 +214,7 @@ let looks = 0;
 
 async function look() {
   try {
+    /** @type {Status} */
     const status = await need(`v1/status?top=${answers.length ? limitList.wanted() : LIMITS_READ}`);
     const busiest = [...status.limits];
     if (!looks) await showUser();
@@ -207,15 +225,16 @@ async function look() {
     readings.add(status, busiest);
     answers.push(status);
     if (answers.length > RATED_OVER) answers.shift();
-    document.querySelector('main').hidden = false;
+    main.hidden = false;
     if (answers.length === 1) follow();
     else draw();
     say(`live, brigade ${status.node.version}, up ${span(status.node.uptime_s)}`);
   } catch (error) {
-    if (error.code === 'unauthorized' || error.code === 'forbidden') return askForToken(error.message);
+    const {message, cause} = /** @type {Error} */ (error);
+    if (cause === 'unauthorized' || cause === 'forbidden') return askForToken(message);
     quotas.outages++;
     const last = answers[answers.length - 1];
-    say('not live', ...prose(`This node does not answer: ${error.message.replace(/^no answer \((.*)\)$/, '$1')}.`),
+    say('not live', ...prose(`This node does not answer: ${message.replace(/^no answer \((.*)\)$/, '$1')}.`),
         ...last ? [` The page shows the figures of ${clock(last.as_of_ms, true)}.`, ...others(last)] : []);
   }
   setTimeout(look, EVERY_MS);
