@@ -417,7 +417,9 @@ SharePlan ShareAllocator::plan(const LedgerId& id, Limit& limit, const Ledger& l
 // Nodes that claim their part have heard from an earlier leader that the overload lasts.
 void ShareAllocator::follow_overload(const bucket::LimitSpec& spec, Limit& limit,
                                      base::TimePoint now) {
-  if (!limit.plan.overloaded || spec.states_fairness()) {
+  // A queue promises an order, and nodes with their own parts would let newcomers pass it.
+  if (!limit.plan.overloaded || spec.states_fairness() ||
+      spec.queue.max_wait > base::Duration::zero()) {
     limit.contended_from = base::kNever;
   } else if (limit.contended_from == base::kNever) {
     const bool is_claimed =

@@ -36,7 +36,10 @@ void SharedLimit::note_for_own_part(const AcquireRequest& request, Instant now) 
   if (request.queueing != nullptr) {
     had_turn_at_ = request.queueing->has_turn ? now.slow : had_turn_at_;
   } else if (!request.peek) {
-    part_used_at_ = now.slow;
+    // By default only light nodes keep a part. That of a flood would lie idle when it moves on.
+    const bool floods = is_contended_ && assured_ == Tokens{} &&
+                        !part_.covers(request.cost, share_.totals().admitted, now.slow);
+    part_used_at_ = floods ? TimePoint::min() : now.slow;
     part_reserve_ = config_.spec.reserved(request.priority);
   }
 }
