@@ -25,6 +25,12 @@ raft::ConfState first_voters(const WorldConfig& config, std::uint32_t shard) {
   return conf;
 }
 
+// A guest takes only commands about itself.
+bool takes(const Machine& machine, const node::AdminRequest& request) {
+  return !machine.guest || std::holds_alternative<node::Drain>(request) ||
+         std::holds_alternative<node::Leave>(request);
+}
+
 }  // namespace
 
 void found(Machine& machine, const WorldConfig& config, const node::Codec& codec) {
@@ -161,7 +167,7 @@ bool World::forgotten(std::size_t number) const {
 
 void World::ask(std::size_t number, const node::AdminRequest& request) {
   Machine& machine = *machines_[number];
-  if (machine.node && now_ >= machine.paused_until) {
+  if (machine.node && now_ >= machine.paused_until && takes(machine, request)) {
     machine.node->admin(request, (node::Ticket{1} << 40U) + next_ticket_++, clock(machine));
     settle(machine);
   }

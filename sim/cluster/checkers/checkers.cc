@@ -42,7 +42,8 @@ void Checkers::sent(const Machine& from, const node::Send& send) {
   leases_.sent(from.id, send);
   decisions_.sent(from.id, send);
   const auto is_host = [&](const Machine* one) { return one->id == send.to && !one->guest; };
-  if (from.guest && std::ranges::any_of(scene_.machines(), is_host)) {
+  if (from.guest && from.node->config().rules.bug == node::Bug::kNone &&
+      std::ranges::any_of(scene_.machines(), is_host)) {
     if (node::PeerMessage copy = send.message; !node::admit_from_guest(copy)) {
       fail("a host drops a guest's message of kind " + std::to_string(copy.index()));
     }
