@@ -37,8 +37,8 @@ void SharedLimit::note_for_own_part(const AcquireRequest& request, Instant now) 
     had_turn_at_ = request.queueing->has_turn ? now.slow : had_turn_at_;
   } else if (!request.peek) {
     // By default only light nodes keep a part. That of a flood would lie idle when it moves on.
-    const bool floods = is_contended_ && assured_ == Tokens{} &&
-                        !part_.covers(request.cost, share_.totals().admitted, now.slow);
+    const Rate equal_part = config_.spec.rate.scaled(1, static_cast<std::int64_t>(peer_count_) + 1);
+    const bool floods = is_contended_ && assured_ == Tokens{} && offered(now) > equal_part;
     part_used_at_ = floods ? TimePoint::min() : now.slow;
     part_reserve_ = config_.spec.reserved(request.priority);
   }
