@@ -23,6 +23,8 @@ constexpr base::Duration kAssignmentsAgain = base::seconds(1);
 constexpr base::Duration kLevelsWithin = base::seconds(1);
 // A burst is over by then. In bursts, `maxmin` would keep tokens for nodes that do not ask.
 constexpr base::Duration kOverloadLasts = base::seconds(2);
+// Requests come in clumps, so one plan between two clumps does not show that an overload is over.
+constexpr base::Duration kOverloadPause = kSizingEvery;
 
 std::pair<const LedgerId&, Account> subject_of(const ShareChange& change) {
   return std::visit(
@@ -390,9 +392,10 @@ SharePlan ShareAllocator::plan(const LedgerId& id, Limit& limit, const Ledger& l
     }
   }
   const std::tuple basis(config->version, ledger.rate(), store_.sessions().size());
-  limit.settles = limit.settles || std::exchange(limit.basis, basis).value_or(basis) != basis ||
-                  std::ranges::any_of(
-                      fresh, [&](const auto& one) { return !held_share(ledger, one.first).epoch; });
+  const bool has_changed = std::exchange(limit.basis, basis).value_or(basis) != basis;
+  limit.settles = limit.settles || has_changed || std::ranges::any_of(fresh, [&](const auto& one) {
+                    return !held_share(ledger, one.first).epoch;
+                  });
   const PlanInput input{.spec = config->spec,
                         .ledger = ledger,
                         .reports = fresh,
@@ -404,7 +407,7 @@ SharePlan ShareAllocator::plan(const LedgerId& id, Limit& limit, const Ledger& l
   SharePlan plan = plan_shares(input);
   limit.settles =
       limit.settles &&
-      (in_pool(ledger) != Rate{} ||
+      (in_pool(ledger) < Rate{} || in_pool(ledger) > ledger.rate().scaled(kDust, 1000) ||
        std::ranges::any_of(plan.targets, [](const auto& one) { return one.second.lacks; }));
   bound_steps(plan, input);
   for (const auto& [account, target] : plan.targets) {
@@ -417,8 +420,11 @@ SharePlan ShareAllocator::plan(const LedgerId& id, Limit& limit, const Ledger& l
 // Nodes that claim their part have heard from an earlier leader that the overload lasts.
 void ShareAllocator::follow_overload(const bucket::LimitSpec& spec, Limit& limit,
                                      base::TimePoint now) {
+  if (limit.plan.overloaded) {
+    limit.overloaded_until = now + kOverloadPause;
+  }
   // A queue promises an order, and nodes with their own parts would let newcomers pass it.
-  if (!limit.plan.overloaded || spec.states_fairness() ||
+  if (now >= limit.overloaded_until || spec.states_fairness() ||
       spec.queue.max_wait > base::Duration::zero()) {
     limit.contended_from = base::kNever;
   } else if (limit.contended_from == base::kNever) {

@@ -94,6 +94,7 @@ class ShareAllocator {
     std::optional<std::tuple<Version, Rate, std::size_t>> basis;
     bool settles = false;
     base::TimePoint contended_from = base::kNever;  // if its present overload lasts
+    base::TimePoint overloaded_until = base::TimePoint::min();
     SharePlan plan;
     LenderIndex index;
     WholeLevel whole;
