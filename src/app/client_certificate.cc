@@ -97,7 +97,7 @@ base::Status ClientCertificate::make() {
     return base::Error{
         "--tls without --tls-cert: nodes make their certificates from the line brigade-ca of the "
         "--keys file, which is not there: `brigade keys new` writes one, with --add into a file "
-        "that exists"};
+        "that exists. A guest's file never has it: give a guest --tls-cert, or no --tls"};
   }
   std::vector<std::string> names = own_addresses();
   names.insert(names.end(), names_.begin(), names_.end());

@@ -84,7 +84,8 @@ Runtime::Runtime(NodeOptions options)
               .not_ready_because = [this] { return gateway_.not_ready_because(); },
               .key_holders =
                   [this] {
-                    return membership_ ? membership_->key_holders() : std::vector<api::KeyHolder>();
+                    return membership_ ? membership_->key_holders(keys_file_.coming_key())
+                                       : std::vector<api::KeyHolder>();
                   },
               .accepts_exposed_key =
                   [this] { return has_any(keys_file_.keys(), facts_.exposed_keys); },

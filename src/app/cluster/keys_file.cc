@@ -5,6 +5,8 @@
 
 #include <spdlog/spdlog.h>
 
+#include "secure/secret_file.h"
+
 namespace brigade::app {
 namespace {
 
@@ -15,7 +17,7 @@ std::string described(const secure::KeyRing& keys) {
 }  // namespace
 
 KeysFile::KeysFile(asio::io_context& io, const std::string& path, bool of_guest)
-    : of_guest_(of_guest) {
+    : path_(path), of_guest_(of_guest) {
   if (!path.empty()) {
     const WatchedFiles::File file{.flag = "--keys", .path = path};
     file_.emplace(io, std::vector{file},
@@ -37,6 +39,15 @@ void KeysFile::read_again() {
   if (file_) {
     file_->read_again();
   }
+}
+
+std::optional<secure::KeyId> KeysFile::coming_key() const {
+  const auto file = secure::read_secret_file(path_, path_);
+  const auto written = secure::parse_keys(file ? file->text : "", path_);
+  if (!written || written->keys.empty() || keys_.find(written->keys.front().id) != nullptr) {
+    return std::nullopt;
+  }
+  return written->keys.front().id;
 }
 
 base::Status KeysFile::take(const std::string& text, const std::string& name) {

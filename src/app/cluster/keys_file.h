@@ -28,6 +28,8 @@ class KeysFile {
 
   // Those in force.
   [[nodiscard]] const secure::KeyRing& keys() const { return keys_; }
+  // The newest key of the file, if it is not in force yet. The watch takes it within seconds.
+  [[nodiscard]] std::optional<secure::KeyId> coming_key() const;
   // Null: there is none.
   [[nodiscard]] const WatchedFiles* file() const { return file_ ? &*file_ : nullptr; }
 
@@ -35,6 +37,7 @@ class KeysFile {
   base::Status take(const std::string& text, const std::string& name);
 
   std::function<void(const secure::KeyRing&)> changed_;
+  std::string path_;
   bool of_guest_;
   secure::KeyRing keys_;
   std::optional<WatchedFiles> file_;

@@ -101,7 +101,7 @@ void Membership::describe(base::Bytes meta) {
   step(gossip::SetMeta{std::move(meta)});
 }
 
-std::vector<api::KeyHolder> Membership::key_holders() const {
+std::vector<api::KeyHolder> Membership::key_holders(std::optional<secure::KeyId> coming) const {
   // A guest key goes by the id of its cluster key.
   const auto name_of = [&](secure::KeyId id) {
     const secure::Key* const key = deps_.peers.keys().find(id);
@@ -110,6 +110,9 @@ std::vector<api::KeyHolder> Membership::key_holders() const {
   std::vector<api::KeyHolder> all;
   for (const gossip::Member& member : core_.members()) {
     api::KeyHolder holder{.name = member.name, .state = to_text(member.state)};
+    if (coming && member.id == core_.self().id) {
+      holder.keys.push_back(secure::text(*coming));
+    }
     if (const auto meta = wire::decode_meta(member.meta.view())) {
       for (const secure::KeyId key : keys_of(*meta)) {
         holder.keys.push_back(name_of(key));

@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -62,7 +63,8 @@ class Membership {
   void wake();
   [[nodiscard]] base::TimePoint next_deadline() const { return core_.next_deadline(); }
   // What members say of their keys.
-  [[nodiscard]] std::vector<api::KeyHolder> key_holders() const;
+  // `coming` counts as this node's, or a rotation would look finished before it has begun.
+  [[nodiscard]] std::vector<api::KeyHolder> key_holders(std::optional<secure::KeyId> coming) const;
   [[nodiscard]] const gossip::Core& core() const { return core_; }
 
  private:
