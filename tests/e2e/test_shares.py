@@ -138,7 +138,7 @@ def test_explain_tells_which_threshold_a_share_crossed(shared_nodes):
 def test_explain_tells_the_size_that_a_factor_gave(shared_nodes):
     n1, n2, _ = shared_nodes
     # No estimate of the load exceeds this limit, so the thresholds apply, and not `fairness`.
-    n1.cli("limit", "apply", "-", stdin="limits: [{name: roomy, rate: 900/s, bucket: {threshold_high: 0.03, threshold_low: 0.02, shrink: 0.8}}]")
+    n1.cli("limit", "apply", "-", stdin="limits: [{name: roomy, rate: 900/s, bucket: {threshold_high: 0.03, threshold_low: 0.02, growth: 1.3, shrink: 0.8}}]")
     resizes = {}  # by reason
 
     def resized():
@@ -149,7 +149,7 @@ def test_explain_tells_the_size_that_a_factor_gave(shared_nodes):
     with load(n1, "roomy"):
         until(resized, "one share grows, and another shrinks")
     grown, shrunk = resizes["threshold_high"], resizes["threshold_low"]
-    assert grown["wanted"] > grown["from"] and "1.5 (bucket.growth)" in grown["why_wanted"], grown
+    assert grown["wanted"] > grown["from"] and "x 1.3 (bucket.growth)" in grown["why_wanted"], grown
     assert shrunk["wanted"] < shrunk["from"] and "x 0.8 (bucket.shrink)" in shrunk["why_wanted"], shrunk
 
 

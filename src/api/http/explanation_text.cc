@@ -278,17 +278,22 @@ std::string wanted_clause(const node::ShareResize& resize) {
   const std::string wanted = rounded_text(resize.wanted.as_double());
   const double factor = resize.factor / 1000.0;
   const auto product = [&](const std::string& field) {
-    return wanted + ": " + rounded_text(resize.wanted.as_double() / factor) + " x " +
-           rounded_text(factor) + " (bucket." + field + ")";
+    if (resize.factor == 0) {
+      return std::string();
+    }
+    // One resize may have taken several steps.
+    const std::string before = rounded_text(resize.wanted.as_double() / factor);
+    return wanted +
+           (before == rounded_text(resize.from.as_double()) ? ": " : " in its last step: ") +
+           before + " x " + rounded_text(factor) + " (bucket." + field + ")";
   };
-  switch (resize.factor > 0 ? resize.rule : bucket::SizingRule::kNone) {
+  switch (resize.rule) {
     case bucket::SizingRule::kGrowth:
       return product("growth");
     case bucket::SizingRule::kShrink:
       return product("shrink");
     case bucket::SizingRule::kDemand:
-      return wanted + ", which puts that load midway between the thresholds: a factor of " +
-             rounded_text(factor) + " (bucket.growth) was too little";
+      return wanted + ", which puts that load midway between the thresholds";
     case bucket::SizingRule::kNone:
       break;
   }

@@ -95,9 +95,14 @@ std::vector<PlannedShare> ShareAllocator::planned(const std::string& name) const
 void ShareAllocator::note_resize(const LedgerId& id, const Limit& limit, const Ledger& ledger,
                                  Account account, const ShareChange& step) {
   if (const auto share = planned(id.limit, limit, account)) {
+    // Only a factor that the limit states can explain a size.
+    const bucket::LimitSpec& spec = store_.limit(id.limit)->spec;
+    bucket::SizingSpec sizing = spec.sizing;
+    sizing.growth = spec.states_growth() ? sizing.growth : 0;
+    sizing.shrink = spec.states_shrink() ? sizing.shrink : 0;
     resizes_.proposed(id.limit, account,
                       resize_of(step, account,
-                                {.sizing = store_.limit(id.limit)->spec.sizing,
+                                {.sizing = sizing,
                                  .ledger = ledger,
                                  .target = limit.plan.targets.at(account),
                                  .planned = *share}));

@@ -157,6 +157,11 @@ TEST_CASE("a share has its node's forecast and load, and its last resize") {
         R"({"at_ms":6000,"from":30.0,"to":60.0,"reason":"threshold_high","why":"its peak demand, )"
         R"-(1250/s, was above 85% of its rate, 33.3/s (bucket.threshold_high)","wanted":75.0,)-"
         R"-("why_wanted":"75: 30 x 2.5 (bucket.growth)"})-");
+  share.resize->from = Tokens::whole(12);
+  CHECK(told(explanation)["last_resize"]["why_wanted"] ==
+        "75 in its last step: 30 x 2.5 (bucket.growth)");
+  share.resize->factor = 0;  // the limit states none
+  CHECK(told(explanation)["last_resize"]["why_wanted"].is_null());
 
   // The load follows the traffic of all limits.
   const auto seen = std::get<Explanation>(seen_by({.name = "a", .limits = {"api"}}, explanation));
