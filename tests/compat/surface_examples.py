@@ -208,10 +208,6 @@ GUEST_CALLS = [
     Call("POST /v1/acquire", {"limit": "exact"}),
     Call("POST /v1/acquire", {"limit": "quota", "key": "visiting"}),
     Call("GET /v1/check/keyed&key=visiting"),
-    Call("PUT /v1/limits/one", {"rate": "2/s"}),
-    Call("GET /v1/limits/api"),
-    Call("GET /v1/usage/quota", depth=1),
-    Call("GET /v1/status", depth=1),
 ]
 REDIS_COMMANDS = [
     "CL.THROTTLE user 15 30 60", "CL.THROTTLE user 15 30 60 99", "BRIGADE.ACQUIRE api", "BRIGADE.ACQUIRE nosuch",

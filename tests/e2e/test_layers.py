@@ -48,7 +48,7 @@ def test_commands_show_and_change_single_layers(shared_nodes: Any) -> None:
     assert "kept the layer timed: quota 9000/month (why)" in override(node, "set", limit, "--block")[1]
     assert names(terms(shared_nodes[1], limit)["layers"]) == ["block", "timed", "plan", "pattern", "limit"]
     explained = node.cli("explain", limit, "--key", "acme")
-    assert "plan: plan gold (an override by ann, without expiry: why)" in explained
+    assert "plan: plan gold (a plan set by ann, without expiry: why)" in explained
     assert "pattern prefix ac: quota 7/month" in explained
     assert "timed: quota 9000/month" in node.cli("override", "list")
     assert "blocked (ann: why) over quota 9000/month (ann: why) over plan gold" in call(node, "GET", "events")[1]["events"][-1]["to"]

@@ -95,9 +95,10 @@ def test_explain_tells_of_a_refusal_by_another_limit_of_the_request(secured: tup
     until(lambda: ask(first, {"limit": "by_address", "key": "203.0.113.9"})[0] == 429, "the address is used up")
     both = {"all": [{"limit": "api", "key": "globex"}, {"limit": "by_address", "key": "203.0.113.9"}]}
     until(lambda: ask(first, both)[0] == 429, "the customer is refused")
-    until(lambda: "last refusal  by by_address in the same request: " in second.cli("explain", "--key", "globex"), "n1 answers")
+    until(lambda: "last refusal  by by_address, key 203.0.113.9, in the same request: " in second.cli("explain", "--key", "globex"),
+          "n1 answers")
     said = until(lambda: "in the same request" in (text := second.cli("explain", "--key", "globex", *as_team)) and text, "n1 answers")
-    assert "by another limit" in said and "by_address" not in said
+    assert "by another limit" in said and "by_address" not in said and "203.0.113.9" not in said
     assert "by" not in json.loads(first.cli("explain", "by_address", "--key", "203.0.113.9", "--json"))["last_refusal"]
 
 
