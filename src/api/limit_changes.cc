@@ -60,7 +60,7 @@ void add_fields(const ordered_json& object, const std::string& prefix, Fields& f
       add_fields(value, prefix + key + ".", fields);
     } else if (key == "match" && value.is_array()) {
       add_patterns(value, fields);
-    } else {
+    } else if (!value.is_null()) {
       fields.emplace_back(prefix + key,
                           value.is_string() ? value.get<std::string>() : value.dump());
     }
