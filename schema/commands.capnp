@@ -182,6 +182,7 @@ struct StrictBatch {
     call @14 :Common.CallName;
     report @15 :Common.UseReport;  # null: it is none
     joinsNext @16 :Bool;
+    isHold @17 :Bool;
   }
   struct Settle {
     ledger @0 :Common.LedgerId;
@@ -340,6 +341,7 @@ struct Reservation {
   overdraft @23 :Int64;
   told @24 :List(UInt64);
   renewed @25 :Renewed;
+  isHold @26 :Bool;
 
   struct Renewed {
     age @0 :Int64;

@@ -407,6 +407,7 @@ struct DecisionRequests {
     repeatable @28 :Bool;
     joins @29 :Bool;  # it is another part of the request before it
     shadow @30 :Bool;
+    isHold @31 :Bool;
   }
 }
 

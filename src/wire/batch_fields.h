@@ -74,6 +74,7 @@ void fields(auto io, Is<node::DecisionRequest> auto& ask) {
   FIELD(Shadow, ask.shadow);
   FIELD(Peek, ask.peek);
   FIELD(Reserve, ask.reserve);
+  FIELD(IsHold, ask.is_hold);
   FIELD(Charge, ask.charge);
   FIELD(Attempt, ask.attempt.number);
   FIELD(Strict, ask.strict);

@@ -42,6 +42,7 @@ void fields(auto io, Is<node::Reservation> auto& one) {
   LIST_IF_ANY(Told, one.told.numbers);
   FIELD(Overdraft, one.overdraft, held);
   STRUCT_IF_ANY(Renewed, one.renewed);
+  FIELD(IsHold, one.is_hold);
 }
 
 void fields(auto io, Is<node::Settled> auto& settled) {

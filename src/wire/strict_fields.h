@@ -26,6 +26,7 @@ void fields(auto io, Is<node::StrictTake> auto& take) {
   OPTIONAL(Report, take.report);
   FIELD_IF_ANY(Priority, take.priority);
   FIELD(JoinsNext, take.joins_next);
+  FIELD(IsHold, take.is_hold);
 }
 
 void fields(auto io, Is<node::StrictSettle> auto& settle) {

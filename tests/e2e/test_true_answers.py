@@ -1,11 +1,14 @@
 """`explain`, `top`, `events` and other commands state only causes that their own figures bear out."""
 
+import itertools
 import json
+import re
 import subprocess
 from pathlib import Path
 
+import pytest
 from lib.decisions import decided
-from lib.nodes import BRIGADE, Node, cluster
+from lib.nodes import BRIGADE, Node, cluster, until
 
 
 def declare(node: Node, *limits: str) -> None:
@@ -53,3 +56,17 @@ def test_a_second_token_is_not_called_a_user(tmp_path: Path) -> None:
 
     assert new("--may", "decide").startswith("Added the user shop")
     assert new().startswith("Added a token of the user shop")
+
+
+@pytest.mark.parametrize("kind", ["rate: 1/h, burst: 1", "rate: 1/h, burst: 1, mode: strict", "rate: 1/h, window: sliding", "rate: 1/10s, keep_in_memory: true",
+                                  "window: year, burst: 1", "window: year, burst: 1, mode: shared"])
+def test_only_a_clients_reservation_shortens_the_wait_of_several_limits(shared_nodes: list[Node], kind: str) -> None:
+    name = "held-" + re.sub(r"\W", "", kind)
+    declare(shared_nodes[0], f"{{name: {name}, per: key, {kind}}}", "{name: rate, per: key, rate: 1000/h}",
+            "{name: quota, per: key, window: year, burst: 1000}")
+    for node, beside, is_joint, reserves in itertools.product(shared_nodes, ("rate", "quota"), (False, True), (False, True)):
+        key = f"{node.name}-{beside}-{is_joint}-{reserves}"
+        both = {"all": [{"limit": name, "key": key, "reserve": reserves}, {"limit": beside, "key": key if is_joint else "all"}]}
+        until(lambda node=node, both=both: decided(node, both)[0] == 200, "the limits are known")
+        status, headers, _ = decided(node, both)
+        assert status == 429 and (int(headers["Retry-After"]) <= 2) == reserves, (key, headers["Retry-After"])

@@ -43,7 +43,8 @@ bool LocalDecisions::decide_as_owner(const Question& question, Instant now, Deci
                                     .call = call,
                                     .waits = reserve && may_queue(request),
                                     .repeatable = repeatable,
-                                    .pass = pass},
+                                    .pass = pass,
+                                    .is_hold = request.is_hold},
                                    now);
   if (!reply) {
     return false;

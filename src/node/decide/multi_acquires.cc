@@ -384,6 +384,7 @@ const RequestPart* MultiAcquires::ask_jointly(OpenRequest& open, Instant now) {
                      .request = part->request,
                      .id = {.multi = open.ticket, .index = open.index_of(*part)}});
     parts.back().request.reserve = must_reserve(open, *part, AskedAs::kJoint, limits_);
+    parts.back().request.is_hold = !part->request.reserve;
     if (source_of(parts.back().served->config.spec) == Source::kStrict) {
       has_strict = true;
       std::swap(parts.front(), parts.back());
@@ -515,6 +516,7 @@ bool MultiAcquires::ask(OpenRequest& open, RequestPart& part, Instant now) {
   }
   count_demand(open, *served, request, now);
   request.reserve = must_reserve(open, part, AskedAs::kAlone, limits_);
+  request.is_hold = !part.request.reserve;
   if (SettlementRequest kept; decisions_.take_part_here(*served, request, now, decision, kept)) {
     if (decision.admitted()) {
       open.taking.taken = now.fast;

@@ -13,7 +13,7 @@ namespace brigade::node {
 // processor when the fields have just been written one by one.
 [[nodiscard]] inline KeyRequest copy_by_fields(const KeyRequest& take) {
   const auto& [limit, key, cost, priority, peek, implicit, reserve, id, charge, text, only_counts,
-               advance, call, report, in_doubt_for, waits, repeatable, pass] = take;
+               advance, call, report, in_doubt_for, waits, repeatable, pass, is_hold] = take;
   return {.limit = {{limit.text.data(), limit.text.size()}, limit.hash},
           .key = {.high = key.high, .low = key.low},
           .cost = cost,
@@ -31,7 +31,8 @@ namespace brigade::node {
           .in_doubt_for = in_doubt_for,
           .waits = waits,
           .repeatable = repeatable,
-          .pass = pass};
+          .pass = pass,
+          .is_hold = is_hold};
 }
 
 // For a key whose policy is not its limit's. Returns whether it is exempt.
@@ -76,7 +77,8 @@ inline void note_reservation(Reservations& reservations, const KeyRequest& take,
                     .refundable = take.cost,
                     .counted = mark,
                     .call = call,
-                    .key_text = std::string(call.number != 0 ? take.text : "")});
+                    .key_text = std::string(call.number != 0 ? take.text : ""),
+                    .is_hold = take.is_hold});
 }
 
 }  // namespace brigade::node

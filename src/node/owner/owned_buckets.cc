@@ -331,7 +331,8 @@ std::optional<DecisionReply> OwnedBuckets::decide(const OwnerRequest& request, I
                                                                            : in_doubt_for(request),
                                  .waits = bool(asked.queue),
                                  .repeatable = asked.repeatable,
-                                 .pass = pass},
+                                 .pass = pass,
+                                 .is_hold = asked.is_hold},
                       now, asked.ticket);
   if (reply) {
     reply->ticket = asked.ticket;

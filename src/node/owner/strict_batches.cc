@@ -66,19 +66,21 @@ StrictTake StrictBatches::take_for(const OwnerRequest& request, Tokens floor,
                                    const TokenStore& store, bool no_room,
                                    std::int64_t window) const {
   const DecisionRequest& asked = request.asked;
-  StrictTake take{.ledger = asked.ledger,
-                  .id = id_in_store(asked, store),
-                  .cost = asked.cost,
-                  .floor = floor,
-                  .peek = request.peeks(),
-                  .reserve = request.reserves(),
-                  .holder = asked.ticket,
-                  .charge = asked.charge,
-                  .no_room = no_room,
-                  .priority = asked.priority,  // the limit may change before the take is applied
-                  .only_counts = asked.only_counts,
-                  .call = asked.call,
-                  .report = *asked.report};
+  StrictTake take{
+      .ledger = asked.ledger,
+      .id = id_in_store(asked, store),
+      .cost = asked.cost,
+      .floor = floor,
+      .peek = request.peeks(),
+      .reserve = request.reserves(),
+      .holder = asked.ticket,
+      .charge = asked.charge,
+      .no_room = no_room,
+      .priority = asked.priority,  // the limit may change before the take is applied
+      .only_counts = asked.only_counts,
+      .call = asked.call,
+      .report = *asked.report,
+      .is_hold = asked.is_hold && asked.reserve && store.meta().version >= kRealCostVersion};
   if (take.report) {
     take.report->window = window;
   }

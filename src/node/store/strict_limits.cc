@@ -454,7 +454,8 @@ void StrictLimits::remember_take(const StrictTake& take, const LedgerId& id,
                        .holder = take.holder,
                        .counted = mark,
                        .call = call,
-                       .key_text = call.number != 0 ? take.key_text : std::string()});
+                       .key_text = call.number != 0 ? take.key_text : std::string(),
+                       .is_hold = take.is_hold});
     return;
   }
   StrictIdRecord taken{.id = take.id, .applied = shard.now, .remaining = answer.remaining};

@@ -172,6 +172,7 @@ struct StrictTake {
   CallName call = {};         // these two from kCallsVersion on
   std::optional<UseReport> report = {};
   bool joins_next = false;  // the next take is of the same request, and both or neither are made
+  bool is_hold = false;     // as in Reservation; from kRealCostVersion on
 
   [[nodiscard]] Tokens floor_in(const bucket::LimitSpec& policy) const {
     return priority.empty() ? floor : policy.kept_from(priority, policy.burst);

@@ -94,6 +94,7 @@ struct AcquireRequest {
   bool remote = false;         // it is not for this node's server, so no ceiling here applies
   // A proxy may repeat it with the same `id` or `call`. Only for acquire_all() (protocol 6.29).
   bool repeatable = false;
+  bool is_hold = false;  // only MultiAcquires sets it: no client will settle its reservation
   const Queueing* queueing = nullptr;  // only Waiters sets it
   Arrival arrival = {};
   Duration waited{0};  // at a node that has sent it away or has died; it keeps its place

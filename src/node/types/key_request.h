@@ -37,6 +37,7 @@ struct KeyRequest {
   bool waits = false;              // it is a try of a request that may wait
   bool repeatable = false;         // it is a try of a proxy's check
   Pass pass = Pass::kOnly;
+  bool is_hold = false;  // as in Reservation
 
   [[nodiscard]] bool is_trial() const { return pass == Pass::kTrial; }
   [[nodiscard]] bool has_room() const { return pass == Pass::kAfterTrial; }

@@ -226,7 +226,8 @@ struct DecisionRequest {
   // Of a joint request: its other parts, which have none of their own. They share its shard, its
   // attempt and its round.
   std::vector<DecisionRequest> others = {};
-  bool shadow = false;  // of such a part: its refusal does not stop the other parts
+  bool shadow = false;   // of such a part: its refusal does not stop the other parts
+  bool is_hold = false;  // as in Reservation
 
   [[nodiscard]] bool is_excused(Verdict verdict) const {
     return shadow && verdict != Verdict::kUnknownLimit;

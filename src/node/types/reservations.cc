@@ -82,7 +82,10 @@ Tokens Reservations::refundable_before(std::string_view limit, const KeyHash& ke
 
 bool Reservations::hold_up(const bucket::LimitSpec& policy, const KeyHash& key,
                            std::string_view priority, Tokens lack) const {
-  const Tokens open = refundable(policy.has_windows() ? TableId(policy).limit() : policy.name, key);
+  const auto found =
+      open_.find(View(policy.has_windows() ? TableId(policy).limit() : policy.name, key));
+  const Tokens open =
+      found == open_.end() ? Tokens{} : found->second.refundable - found->second.of_holds;
   return open > Tokens{} && open >= lack + policy.kept_from(priority, policy.burst);
 }
 

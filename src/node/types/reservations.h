@@ -60,6 +60,9 @@ struct Reservation {
     friend bool operator==(const Renewed&, const Renewed&) = default;
   };
   Renewed renewed = {};
+  // A node made it for one of a request's several limits, to give it back if another one refuses.
+  // No client settles it, so it stays open after an admission.
+  bool is_hold = false;
   friend bool operator==(const Reservation&, const Reservation&) = default;
 
   // One that an owner has lost, and of which so much is taken. Nothing of that can be refunded.
@@ -142,7 +145,7 @@ class Reservations {
   // The part of that which a counter has counted before this period.
   [[nodiscard]] Tokens refundable_before(std::string_view limit, const KeyHash& key,
                                          std::uint32_t period) const;
-  // Whether the key's reservations may give back what a request of this class lacks.
+  // Whether clients' settlements of this key may give back what a request of this class lacks.
   [[nodiscard]] bool hold_up(const bucket::LimitSpec& policy, const KeyHash& key,
                              std::string_view priority, Tokens lack) const;
   // The keys of this limit with something refundable, or with an open call of cost 0.
@@ -227,12 +230,14 @@ class Reservations {
   struct Open {
     std::set<Age> oldest_first;
     Tokens refundable;
+    Tokens of_holds;  // a part of that
     // The last result of refundable_before(), kept up to date. Period 0: there is none.
     mutable std::uint32_t period = 0;
     mutable Tokens before_period;
 
     void add(const Reservation& one, Tokens amount) {
       refundable += amount;
+      of_holds += one.is_hold ? amount : Tokens{};
       before_period += one.counted.period < period ? amount : Tokens{};
     }
   };
