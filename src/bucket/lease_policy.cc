@@ -12,11 +12,11 @@ using base::milliseconds;
 using base::Rate;
 using base::Tokens;
 
-// What a lender keeps of its own demand.
+// A lender keeps this much of its demand. A borrower asks this early, so that it does not run dry.
 constexpr Duration kKept = milliseconds(2);
 // Told so lately, others' demand is true even when load moves.
 constexpr Duration kJustNow = milliseconds(1);
-constexpr Duration kQuietLeast = milliseconds(10);
+constexpr Duration kQuietLeast = milliseconds(10);  // A retry waits for nodes to become idle.
 constexpr Duration kQuietPerPeer = milliseconds(2);
 // For a quiet node to return its leases.
 constexpr Duration kReturning = milliseconds(8);

@@ -77,7 +77,7 @@ struct LenderChoice {
 // The peers to ask at once, nearest and then richest first, until they cover what is wanted: at
 // most kLendersMost of them, or as many as it takes for a request that costs `first`. Peers that
 // are likely to be of no use, with less than `unit`, are left out.
-constexpr std::size_t kLendersMost = 16;
+constexpr std::size_t kLendersMost = 16;  // One of 100 idle nodes holds only 1 % of the burst.
 struct Wanted {
   base::Tokens want;
   base::Tokens first;  // what the request in front lacks; zero: none waits

@@ -252,7 +252,7 @@ void judge(Target& target, const PlanInput& in, const Load& load, Account accoun
     // A new node's share, or room that came too late for a rate because it was on leases.
     target.lacks = target.rate > least.scaled(1050, 1000) + grain;
     target.spares = most > target.rate.scaled(1050, 1000) + grain;
-  } else if (load.overloaded()) {
+  } else if (load.overloaded()) {  // Thresholds are high because measured demand has 25 % noise.
     const bool lately = in.now < reported.jumped + kJustJumped;
     const bool refuses = load.follows_loads && reported.predicted > least;
     target.lacks = target.rate > least + load.total.scaled(50, 1000) ||

@@ -21,7 +21,7 @@ constexpr double kStallFactor = 5;
 constexpr double kStallWeighsMost = 3;
 constexpr double kStallFades = 1.0 / 25;
 constexpr int kLongestGap = 100;
-constexpr int kLoopDoublings = 7;
+constexpr int kLoopDoublings = 7;  // Doubling keeps a hot key from chasing its shard across nodes.
 constexpr base::Duration kLoopMovesKept = std::chrono::minutes(30);
 
 // Of an even number, the higher of the middle two.

@@ -516,7 +516,7 @@ void ShardLeader::flush_ahead(Instant now) {
     return;
   }
   if (now.slow >= rotation_.due() - context_.term_length / 12 && rotation_.next_leader(false)) {
-    owned_.ahead().return_credits();
+    owned_.ahead().return_credits();  // Keys that overflow the Handover would lose their chunks.
   }
   // Without authority nothing is decided, whatever is logged for it.
   static const HeldRequests kNobody;

@@ -12,7 +12,7 @@
 namespace brigade::node {
 namespace {
 
-// What is left goes back so long before a lease ends.
+// Unspent tokens go back this long before a lease ends, because an expired lease returns none.
 constexpr Duration kReturnBefore = base::milliseconds(25);
 // Leases that end so soon do not count when there is to be enough.
 constexpr Duration kRenewBefore = base::milliseconds(60);

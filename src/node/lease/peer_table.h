@@ -21,7 +21,7 @@ namespace brigade::node {
 // An answer is awaited for so long, and so long a request waits for tokens that others have.
 // The round trip to other regions comes on top.
 constexpr base::Duration kBorrowTimeout = base::milliseconds(50);
-// So long it waits instead if the limit is believed to have its tokens.
+// It waits this long if the limit seems to have its tokens, since they may be in a moving share.
 constexpr base::Duration kPatientWait = 4 * kBorrowTimeout;
 
 class PeerTable {

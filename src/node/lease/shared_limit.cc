@@ -17,7 +17,7 @@ constexpr base::Duration kBackBefore = base::milliseconds(25);
 constexpr base::Duration kLoadEvery = base::milliseconds(10);
 // A request whose tokens take longer than this to refill is refused, even just after a crash.
 constexpr base::Duration kFirstTokensWithin = base::seconds(1);
-// A node counts as a fallback for so long after a request from another server.
+// A node reports no ceiling for this long after a request from another server, as those bypass it.
 constexpr base::Duration kFallbackLasts = base::seconds(5);
 // A bucket that is fuller than this is spent from first: when it is full it mints nothing.
 constexpr bucket::Permille kNearlyFull = 800;

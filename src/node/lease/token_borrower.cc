@@ -12,7 +12,7 @@ namespace {
 // Rounds in a row that bring little before requests stop waiting for loans.
 constexpr int kTries = 3;
 // After so many of them, a node that believes the limit to have tokens collects.
-constexpr int kLeanRounds = 2;
+constexpr int kLeanRounds = 2;  // Ordinary rounds can miss the tokens of a full limit.
 // A higher class goes on while peers say that they have tokens: they may be about to shrink (L19).
 constexpr int kTriesOfHigherClass = 12;
 // After the leader has said that nobody has tokens: doubled each time.

@@ -29,7 +29,7 @@ class KeyLender {
   static constexpr std::size_t kKeysMax = 4096;
   static constexpr std::size_t kStoppedMax = 65'536;
   // At most this part of a key's level goes out at a time, and at most this part of its size is
-  // out.
+  // out. The rest stays for nodes that ask too rarely to hold a lease.
   static constexpr bucket::Permille kMostAtOnce = 500;
   static constexpr bucket::Permille kMostOut = 500;
 

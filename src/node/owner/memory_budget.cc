@@ -15,7 +15,7 @@ constexpr std::size_t kMarkBytes = sizeof(SlotMarks::ByHolder::value_type) + Mem
 constexpr std::size_t kBanBytes = sizeof(BanRecord) + 3 * MemoryUse::kNodeBytes;
 
 // This part of `--memory-max`, the end of the keys' half, is kept for tables with few keys.
-constexpr std::size_t kReservedPart = 16;
+constexpr std::size_t kReservedPart = 16;  // A flood on one limit must leave room for small ones.
 // A table has few keys if all its shards would fit into that part at this size for a key.
 constexpr std::size_t kUsualKeyBytes = 512;
 

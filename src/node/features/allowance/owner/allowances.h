@@ -64,8 +64,8 @@ class Allowances {
   static constexpr std::size_t kSpendsMax = 1024;
   static constexpr std::size_t kChangesMax = 256;
   static constexpr base::Duration kKeptIfRefillsIn = base::seconds(20);
-  // A limit is busy when this many keys have waited for the log within kBusyWithin. It no longer is
-  // when its allowance has saved fewer waits than that in kReviewEvery.
+  // A limit is busy when this many keys have waited for the log within kBusyWithin. Unless kept,
+  // an allowance that saves fewer in kReviewEvery closes, so a crash costs a quiet limit nothing.
   static constexpr std::size_t kBusy = 8;
   static constexpr base::Duration kBusyWithin = base::seconds(8);
   static constexpr base::Duration kReviewEvery = base::seconds(30);

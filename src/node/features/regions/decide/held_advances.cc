@@ -15,7 +15,7 @@ constexpr Duration kAdvanceAwaited = base::milliseconds(1500);
 // After a request that brought nothing, and after a recall.
 constexpr Duration kAdvancePause = base::seconds(1);
 constexpr Duration kAdvanceRedirected = base::milliseconds(50);
-constexpr Duration kAdvanceMargin = base::milliseconds(250);
+constexpr Duration kAdvanceMargin = base::milliseconds(250);  // An admission needs time to leave.
 constexpr Duration kKeyStaysWarm = base::seconds(60);
 constexpr int kLeastRequests = 10;
 

@@ -18,7 +18,7 @@ constexpr Duration kTryPause = base::milliseconds(2);
 constexpr Duration kTryPauseMost = base::milliseconds(200);
 // What a turn and its try take, besides trips to another region.
 constexpr Duration kTurnTakes = base::milliseconds(10);
-constexpr Duration kRefundTakes = base::milliseconds(20);
+constexpr Duration kRefundTakes = base::milliseconds(20);  // A try can overtake a refund.
 // From the answer of a draining node until the request has a place again.
 constexpr Duration kMoveTakes = base::milliseconds(50);
 // A draining node's message may come so much later than its clients.
@@ -28,7 +28,7 @@ constexpr Duration kWaitedDiffers = base::milliseconds(100);
 constexpr Duration kTakesStayFresh = base::milliseconds(250);
 // A request that passes its own limits within this time keeps its arrival in shared queues.
 constexpr Duration kPassesAtOnce = base::milliseconds(250);
-// After a crash it has this much longer, at most.
+// After a crash it has up to this much longer, because the crash may have emptied those limits.
 constexpr Duration kRefillsAfterCrash = base::seconds(2);
 // Arrivals ascend unless the agreed clock goes back by more than this.
 constexpr std::int64_t kClockWobblesMicros = 100'000;
