@@ -35,10 +35,10 @@ constexpr std::array<std::uint64_t, 18> kCommands{
     14105109729952029675U,  // ReclaimSession
     4946776405984661898U,   // ChangeShares
     6975169209258570929U,   // Configure
-    11363117171953062629U,  // StrictBatch
+    16912654194071915093U,  // StrictBatch
     16420106736926620248U,  // SetOverride
     9397130507566348587U,   // ClearOverride
-    3540175165189665674U,   // Handover
+    14312987578585512313U,  // Handover
     8559808986481509504U,   // CancelHandover
     459236075678446051U,    // RemoveNode
     395568814518029694U,    // SpendAhead
@@ -59,7 +59,7 @@ constexpr std::array<std::uint64_t, 22> kRecords{
     1269143438533561050U,   // StrictIdRecord
     1637698510500206728U,   // SetOverride
     6204778528455074562U,   // NodeRecord
-    15967233889454994126U,  // Reservation
+    4309447949018398457U,   // Reservation
     15818692642416747852U,  // BucketsRecord
     3376461199904887284U,   // BucketRecord
     6563111322994765964U,   // KeyRecord
@@ -84,9 +84,9 @@ constexpr std::array<std::uint64_t, 51> kMessages{
     14257526156055647890U,  // ShrunkNotice
     13826821060585485204U,  // LeaseRequest
     13846697379202387686U,  // LeaseReply
-    5471462527271002865U,   // DecisionRequests
+    9521334550815021845U,   // DecisionRequests
     8102966620654309749U,   // DecisionReplies
-    2339632927782490985U,   // ProposeRequest
+    14998426120185510539U,  // ProposeRequest
     8800718929629595988U,   // ProposeReply
     14073997648783580514U,  // TransferRequest
     8782160568945710648U,   // TransferReply

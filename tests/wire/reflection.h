@@ -65,7 +65,7 @@ inline constexpr std::size_t kFields<node::Reservation::Renewed> = 5;
 template <>
 inline constexpr std::size_t kFields<node::SlotRenewRequest> = 5;
 template <>
-inline constexpr std::size_t kFields<node::StrictTake> = 15;
+inline constexpr std::size_t kFields<node::StrictTake> = 16;
 template <>
 inline constexpr std::size_t kFields<node::UsageRow> = 10;
 template <>
