@@ -49,7 +49,7 @@ std::optional<std::string> AdminGateway::refusal_of_guest() const {
   if (!is_guest_) {
     return std::nullopt;
   }
-  const std::string refusal = "this node is a guest, which only decides: ask a storage node";
+  std::string refusal = "this node is a guest, which only decides: ask a storage node";
   if (node_ != nullptr) {
     for (const auto& [id, peer] : node_->peers()) {
       if (peer.state == "alive" && !peer.guest && !peer.addresses.http.empty()) {
