@@ -240,10 +240,10 @@ std::string judge_level(const Ask& ask, const Outlook& outlook, const Told& told
   } else {
     const double taken = told.outcome == "admitted" ? ask.cost : 0;
     const bool slots = outlook.slots.most > 0;
-    // The next leader answers a call of the ended window with the present level (protocol 15.8).
-    const bool of_ended_window = ask.with_others && outlook.may_be(Outlook::kTrouble) &&
-                                 outlook.first.window != outlook.last.window;
-    const bool as_before = ask.peek || (slots && outlook.new_leader) || of_ended_window;
+    // The next leader answers a counted call with the present level, even after a reset.
+    const bool of_ended_era =
+        ask.with_others && outlook.may_be(Outlook::kTrouble) && outlook.first != outlook.last;
+    const bool as_before = ask.peek || (slots && outlook.new_leader) || of_ended_era;
     expected.add(-taken, as_before ? 0 : (slots ? outlook.refill : 0) - taken);
   }
   return expected.contains(std::max(0.0, *told.remaining))
