@@ -12,6 +12,7 @@
 namespace brigade::raft {
 namespace {
 
+// A spare is asked after a short wait, or a stuttering disk would hold requests until a heartbeat.
 constexpr Duration kLeastPatience = base::milliseconds(1);
 
 struct Candidate {

@@ -13,7 +13,7 @@ namespace {
 constexpr base::Duration kLeasesEvery = base::milliseconds(5);
 // What is not spent goes back so long before it expires.
 constexpr base::Duration kBackBefore = base::milliseconds(25);
-// Load that has moved is told to the shard's leader at most this often.
+// The shard's leader hears of moved load at most this often, since load may switch on and off.
 constexpr base::Duration kLoadEvery = base::milliseconds(10);
 // A request whose tokens take longer than this to refill is refused, even just after a crash.
 constexpr base::Duration kFirstTokensWithin = base::seconds(1);

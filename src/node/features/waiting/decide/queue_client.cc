@@ -8,6 +8,7 @@
 namespace brigade::node {
 namespace {
 
+// An update lists only changes, or is empty, so its work does not grow with the number of waiters.
 constexpr base::Duration kUpdateEvery = base::milliseconds(200);
 constexpr base::Duration kLeaderSought = base::milliseconds(20);
 // By then a leader that has not heard this node has dropped all its places.
