@@ -26,7 +26,7 @@ using node::Ticket;
 constexpr double kWait = 12;  // seconds, of every call
 constexpr std::size_t kSent = 4;
 
-enum class Fault : std::uint8_t { kNone, kLoss, kCrash, kRestarts };
+enum class Fault : std::uint8_t { kNone, kLoss, kPause, kCrash, kRestarts };
 
 struct Scene {
   std::uint64_t seed = 1;
@@ -127,6 +127,8 @@ class Batches {
     const double when = adaptive::Dice(~scene_.seed).uniform(0.2, 3);
     if (scene_.fault == Fault::kLoss) {
       at(0, [this] { world_.set_weather({.loss_permille = 20}); });
+    } else if (scene_.fault == Fault::kPause) {
+      at(when / 10, [this] { pause_a_follower(); });
     } else if (scene_.fault == Fault::kCrash) {
       at(when, [this] { crash(scene_.seed % 3); });
     }
@@ -135,6 +137,16 @@ class Batches {
       at(stops, [this, i] { world_.stop(i, base::milliseconds(500)); });
       at(stops + 3, [this, i] { world_.start_again(i); });
     }
+  }
+
+  // A new leader knows no held calls at first, so more may get in during an election.
+  void pause_a_follower() {
+    std::size_t machine = 0;
+    while (machine == world_.leader(node::ShardId{0}) ||
+           machine == world_.leader(node::ShardId{1})) {
+      ++machine;
+    }
+    world_.pause(machine, base::milliseconds(1500));
   }
 
   void crash(std::size_t machine) {
@@ -381,6 +393,26 @@ TEST_CASE("W15: max_waiting counts the held calls of all processes") {
     CHECK(seen.admitted >= 21);
     CHECK(seen.admitted <= 21 + (kSent * scene.batches.size()));
     CHECK(seen.admitted + seen.full == 72);
+  }
+}
+
+TEST_CASE("W15: max_waiting holds however late the nodes hear of each other's batches") {
+  for (const std::uint64_t seed : seeds(1, 40)) {
+    CAPTURE(seed);
+    Scene scene{.seed = seed,
+                .limit = {.name = "pool", .per_key = true},
+                .batches = {25, 25, 25},
+                .fault = seed % 2 == 0 ? Fault::kPause : Fault::kLoss,
+                .last_begins = adaptive::Dice(seed).uniform(0, 1.5),
+                .seconds = 8};
+    scene.limit.in_flight = 1;
+    scene.limit.hold = base::seconds(60);
+    scene.limit.queue = {.max_wait = base::seconds(60), .max_waiting = 30};
+    const Seen seen = Batches(scene, Bug::kNone).run();
+    const std::size_t waiting = 75 - seen.admitted - seen.refused;
+    CHECK(seen.broken == "");
+    CHECK(waiting >= 30);
+    CHECK(waiting <= 30 + (kSent * scene.batches.size()));
   }
 }
 

@@ -18,7 +18,7 @@ constexpr Duration kJudgedEvery = base::milliseconds(250);
 constexpr Duration kRestPerCall = std::chrono::microseconds(20);
 // But it is judged at once when one in so many of its calls is new.
 constexpr std::size_t kNewAmong = 8;
-// By then a node knows what the others held when a call came.
+// Calls that come to several nodes within this time share the room alike.
 constexpr Duration kFresh = base::seconds(1);
 // In the records of the connection, of the gateway and here.
 constexpr std::size_t kCallBytes = 640;
@@ -109,7 +109,7 @@ bool HeldCalls::add(std::span<const AcquireRequest> parts, Ticket ticket, TimePo
   Call call{.costs = {},
             .since = now - holding.age,
             .until = now,
-            .fresh_until = holding.was_held ? now : now + kFresh,
+            .fresh_until = holding.was_held ? TimePoint{} : now + kFresh,
             .weighs_from = has_moved ? now + HeldLine::kLasts : now,
             .was_held = holding.was_held};
   std::size_t bytes = kCallBytes;
@@ -222,7 +222,7 @@ std::vector<HeldLine> HeldCalls::lines_of(std::uint64_t id, const Group& group,
     double cost = 0;
     for (const auto& [ticket, call] : calls) {
       cost += outlook.weight_of(call, now);
-      line.fresh += now < call.fresh_until ? 1U : 0U;
+      line.fresh += call.fresh_until == TimePoint{} ? 0U : 1U;
     }
     line.cost = tokens_of(cost);
     settled -= line.fresh;
@@ -356,16 +356,28 @@ void HeldCalls::refuse(Ticket ticket, const Call& call, const Decision& own, con
 // Only calls that this node has let in compete, or room would be left for some that are refused.
 void HeldCalls::share_room(std::uint64_t id, Group& group, const Outlook& outlook, Instant now,
                            const Refused& refused) {
-  const std::size_t fit = fresh_that_fit(lines_of(id, group, outlook, now.slow), outlook.others,
-                                         outlook.spec.queue.max_waiting);
+  const bool competes = bounds_whole_queue(outlook.spec) &&
+                        group.waiting.rbegin()->second.is_queued &&
+                        !outlook.open.place_of(outlook.part).is_shared;
+  const bool knows_others = competes && !outlook.others.empty();
+  const std::size_t fit = knows_others
+                              ? fresh_that_fit(lines_of(id, group, outlook, now.slow),
+                                               outlook.others, outlook.spec.queue.max_waiting)
+                              : SIZE_MAX;
+  // A call stays fresh until the other nodes have made room for it, since they may hear of it late.
+  const bool has_room = std::ranges::all_of(
+      outlook.others, [fit](const HeldLine& line) { return line.fresh <= fit; });
+  const bool settles = !competes || (knows_others && has_room);
   const Decision full = outlook.refusal_as(Verdict::kRefused, Reason::kQueueFull, {});
   std::vector<Ticket> ended;
-  for (const auto& [connection, line] : group.lines) {
+  for (auto& [connection, line] : group.lines) {
     std::size_t fresh = 0;
-    for (const auto& [ticket, call] : line) {
-      if (now.slow < call.fresh_until && ++fresh > fit) {
+    for (auto& [ticket, call] : line) {
+      if (call.fresh_until != TimePoint{} && ++fresh > fit) {
         refuse(ticket, call, full, outlook, now, refused);
         ended.push_back(ticket);
+      } else if (settles && call.fresh_until <= now.slow - outlook.others_age) {
+        call.fresh_until = {};
       }
     }
   }
@@ -422,8 +434,7 @@ void HeldCalls::judge(std::uint64_t id, Group& group, Instant now, const Refused
   for (const Ticket ticket : ended) {
     erase(ticket);  // the group stays, since a request waits
   }
-  if (group.calls > 0 && bounds_whole_queue(outlook.spec) && !place.is_shared &&
-      !outlook.others.empty()) {
+  if (group.calls > 0) {
     share_room(id, group, outlook, now, refused);
   }
   if (group.calls == 0) {

@@ -58,7 +58,7 @@ class HeldCalls {
     std::vector<Tokens> costs;
     TimePoint since;
     TimePoint until;
-    TimePoint fresh_until;  // the lines of other nodes may still show that its queue was full
+    TimePoint fresh_until;  // at least until then it may lose its room; zero: it is settled
     TimePoint weighs_from;  // until then, the lines of its former node may still have it
     std::uint32_t bytes = 0;
     bool ends_sooner = false;  // than its client thinks, because of `max_wait`
@@ -95,7 +95,7 @@ class HeldCalls {
   std::optional<Decision> refusal_of(Group& group, Ticket ticket, Call& call,
                                      const Outlook& outlook, double ahead, TimePoint now);
   void recount(Group& group);
-  // Refuses the fresh calls for which the lines of other nodes leave no room.
+  // Refuses the fresh calls for which the lines of other nodes leave no room, and settles others.
   void share_room(std::uint64_t id, Group& group, const Outlook& outlook, Instant now,
                   const Refused& refused);
   [[nodiscard]] static std::vector<HeldLine> lines_of(std::uint64_t id, const Group& group,
