@@ -38,6 +38,14 @@ def drop_retired_settings(limit: dict[str, Any]) -> None:
         limit["fairness"] = "maxmin"
 
 
+def unset_former_defaults(limit: dict[str, Any]) -> None:
+    """Releases up to 0.4.0 stored and showed these values for a limit that stated none."""
+    shares = limit.get("bucket", {})
+    for fields, name, default in ((limit, "fairness", "proportional"), (shares, "growth", 1.5), (shares, "shrink", 0.7)):
+        if fields.get(name) == default:
+            fields[name] = None
+
+
 def differences(expected: Any, found: Any, path: str) -> Iterator[str]:
     """Fields may be added."""
     if isinstance(expected, dict) and isinstance(found, dict):
@@ -140,6 +148,7 @@ def check_state(program: Path, directory: Path, part: str) -> Iterator[str]:
     expected = json.loads((directory / f"{part}.json").read_text())
     for limit in expected["declared"]["limits"].values():
         drop_retired_settings(limit)
+        unset_former_defaults(limit)
     readings = {reading.name: reading for reading in READINGS}
     with cluster_of(program, expected["token"]) as cluster:
         unpack(directory / f"{part}.tar.xz", cluster, expected["recorded"])
