@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdio>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -75,6 +76,17 @@ class Thief final : public app::PeerInbox {
     return tenths > 0;
   }
 
+  // A leader ignores these requests until it can answer them, so they are repeated for so many
+  // tenths of a second.
+  void read(int tenths) {
+    for (; tenths > 0 && told_.size() < 3; --tenths) {
+      send(node::BackupRequest{.ticket = 1});
+      send(node::UsageRequest{.ticket = 2, .limit = "calls", .most = 100});
+      send(node::SurveyRequest{.ticket = 3, .keys = true});
+      wait(100);
+    }
+  }
+
   void administer() {
     const node::KeySpace keys("calls", {.value = cluster_.cluster.low, .one_owner = true});
     const node::LedgerId eve{.limit = "calls", .key = keys.hash("eve")};
@@ -92,9 +104,6 @@ class Thief final : public app::PeerInbox {
     bucket::LimitSpec limit{.name = "stolen"};
     limit.burst = Tokens::whole(5);
     limit.set_rate({.amount = limit.burst, .period = base::seconds(1)});
-    send(node::BackupRequest{.ticket = 1});
-    send(node::UsageRequest{.ticket = 2, .limit = "calls", .most = 100});
-    send(node::SurveyRequest{.ticket = 3, .keys = true});
     send(node::SurveyReply{.changes = {{.at_ms = 1, .who = "thief", .limit = "calls"}}});
     node::Ticket ticket = 10;
     for (const node::Configure& change :
@@ -173,6 +182,10 @@ class Thief final : public app::PeerInbox {
 
  private:
   void wait(int ms) { io_.run_for(std::chrono::milliseconds(ms)); }
+  void note(const char* answer) {
+    told_.insert(answer);
+    std::puts(answer);
+  }
   void send(const node::PeerMessage& message) {
     for (const Founder& host : cluster_.founders) {
       peers_->send(node::Send{.to = host.id, .message = message}, {});
@@ -186,13 +199,12 @@ class Thief final : public app::PeerInbox {
   }
 
   void received(NodeId /*from*/, const node::PeerMessage& message) override {
-    const auto* const survey = std::get_if<node::SurveyReply>(&message);
     if (std::holds_alternative<node::BackupReply>(message)) {
-      std::puts("backup");
+      note("backup");
     } else if (std::holds_alternative<node::UsageReply>(message)) {
-      std::puts("bills");
-    } else if (survey != nullptr) {
-      std::puts("survey");
+      note("bills");
+    } else if (std::holds_alternative<node::SurveyReply>(message)) {
+      note("survey");
     }
   }
   void received(base::ShardId /*shard*/, const raft::Message& /*message*/) override {
@@ -215,6 +227,7 @@ class Thief final : public app::PeerInbox {
   bool guest_;
   Founder self_;
   gossip::InitialCluster cluster_;
+  std::set<std::string> told_;
   wire::Sampler sampler_{1};
   std::optional<app::Peers> peers_;
 };
@@ -231,6 +244,7 @@ int steal(const std::string& path, const std::string& address) {
     if (thief.join(*cluster, tenths)) {
       std::printf("joined as %s\n", role);
     }
+    thief.read(keys.is_for_guests() ? 10 : tenths);
     thief.administer();
     if (keys.is_for_guests()) {
       thief.send_every_message();

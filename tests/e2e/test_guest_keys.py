@@ -60,7 +60,7 @@ def test_no_message_under_a_guest_key_administers_or_reads_a_bill(files: tuple[s
             assert "has sent what only a storage node may send" in log_of(host)
             assert not any(f"member n{i} {news}" in log_of(host) for i in (1, 2, 3) for news in ("is dead", "has left"))
 
-        assert steal(keys, hosts[0]) >= {"joined as storage node", "backup", "survey"}
+        assert steal(keys, hosts[0]) >= {"joined as storage node", "backup", "bills", "survey"}
         until(lambda: "stolen" in hosts[0].cli("limit", "get") and remaining(hosts[0], "ann") == 1000, "the same commands work with the cluster key")
 
 
