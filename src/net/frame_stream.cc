@@ -27,9 +27,9 @@ asio::socket_base::wait_type wait_for(secure::TlsSession::Result result) {
 }
 
 // A peer whose machine vanished is noticed in seconds even when nothing else is sent to it. What
-// was sent and not acknowledged for a second ends the connection: the kernel would repeat it after
+// was sent and not acknowledged in time ends the connection: the kernel would repeat it after
 // ever longer pauses, and the peer would hear nothing for as long again as the network was cut.
-void tune(asio::ip::tcp::socket& socket) {
+void tune(asio::ip::tcp::socket& socket, base::Duration send_patience) {
   asio::error_code ignored;
   socket.non_blocking(true, ignored);
   socket.set_option(asio::ip::tcp::no_delay(true), ignored);
@@ -38,11 +38,11 @@ void tune(asio::ip::tcp::socket& socket) {
   constexpr int kIdleSeconds = 10;
   constexpr int kProbeSeconds = 3;
   constexpr int kProbes = 3;
-  constexpr unsigned kUnacknowledgedMs = 1000;
+  const auto patience_ms = static_cast<unsigned>(send_patience / base::milliseconds(1));
   setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &kIdleSeconds, sizeof(kIdleSeconds));
   setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &kProbeSeconds, sizeof(kProbeSeconds));
   setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &kProbes, sizeof(kProbes));
-  setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &kUnacknowledgedMs, sizeof(kUnacknowledgedMs));
+  setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &patience_ms, sizeof(patience_ms));
 }
 
 }  // namespace
@@ -81,12 +81,13 @@ void FrameStream::Outbox::clear() {
   frames = 0;
 }
 
-FrameStream::FrameStream(PeerSocket socket, std::size_t max_payload, Listener& listener)
+FrameStream::FrameStream(PeerSocket socket, std::size_t max_payload, base::Duration send_patience,
+                         Listener& listener)
     : socket_(std::move(socket)),
       timer_(socket_.tcp.get_executor()),
       listener_(&listener),
       cutter_(max_payload) {
-  tune(socket_.tcp);
+  tune(socket_.tcp, send_patience);
 }
 
 void FrameStream::start() {

@@ -33,7 +33,8 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
     ~Listener() = default;
   };
 
-  FrameStream(PeerSocket socket, std::size_t max_payload, Listener& listener);
+  FrameStream(PeerSocket socket, std::size_t max_payload, base::Duration send_patience,
+              Listener& listener);
 
   // Begins to read.
   void start();

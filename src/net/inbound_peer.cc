@@ -31,7 +31,8 @@ void InboundPeer::opened(std::optional<PeerAcceptor::Accepted> accepted) {
     owner_.inbound_closed(*this);
     return;
   }
-  stream_ = std::make_shared<FrameStream>(std::move(accepted->socket), kMaxGreetingBytes, *this);
+  stream_ = std::make_shared<FrameStream>(std::move(accepted->socket), kMaxGreetingBytes,
+                                          context_.limits.send_patience, *this);
   stream_->expect_within(context_.limits.greeting_patience, "no greeting in time");
   stream_->start();
   if (accepted->refused) {

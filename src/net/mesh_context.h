@@ -35,6 +35,7 @@ struct MeshLimits {
   // From a peer's greeting until it is known here and has confirmed that it is the one. Less than
   // the peer waits for: it hears why not.
   base::Duration confirm_patience = base::milliseconds(1500);
+  base::Duration send_patience = base::seconds(1);  // until the peer's kernel takes what was sent
   base::Duration answer_patience = base::seconds(30);
   base::Duration retry_every = base::milliseconds(500);  // +- 50 %
   // A process of a peer is not replaced by another one before it was silent for so long.

@@ -37,7 +37,8 @@ void OutboundPeer::open() {
 }
 
 void OutboundPeer::greet(PeerSocket socket) {
-  stream_ = std::make_shared<FrameStream>(std::move(socket), kMaxGreetingBytes, *this);
+  stream_ = std::make_shared<FrameStream>(std::move(socket), kMaxGreetingBytes,
+                                          context_.limits.send_patience, *this);
   stream_->expect_within(context_.limits.greeting_patience, "no greeting in time");
   stream_->start();
   Handshake mine = context_.hello(target_.lane);

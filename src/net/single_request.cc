@@ -45,7 +45,8 @@ Handshake SingleRequest::hello() const {
 // The question follows the greeting at once: one round trip. Who refuses the greeting does not look
 // at the question.
 void SingleRequest::greet(PeerSocket socket) {
-  stream_ = std::make_shared<FrameStream>(std::move(socket), kMaxGreetingBytes, *this);
+  stream_ = std::make_shared<FrameStream>(std::move(socket), kMaxGreetingBytes,
+                                          context_.limits.send_patience, *this);
   stream_->expect_within(patience_, "no answer in time");
   stream_->start();
   Handshake mine = hello();

@@ -19,9 +19,14 @@ namespace brigade::mesh_station {
 using namespace brigade::net;
 
 inline constexpr base::ClusterId kCluster{1, 2};
+// A connection that times out drops its frames, and a busy machine can stall for seconds.
+inline constexpr MeshLimits kPatient{.dial_patience = base::seconds(60),
+                                     .greeting_patience = base::seconds(60),
+                                     .confirm_patience = base::seconds(50),
+                                     .send_patience = base::seconds(60)};
 
 struct Station final : net::MeshEvents {
-  explicit Station(asio::io_context& loop, std::uint64_t id, MeshLimits limits = {},
+  explicit Station(asio::io_context& loop, std::uint64_t id, MeshLimits limits = kPatient,
                    std::optional<base::ClusterId> cluster = kCluster, std::uint64_t boot = 1,
                    const std::string& advertised = {})
       : io(loop), self(id) {

@@ -111,7 +111,7 @@ TEST_SUITE("e2e/mesh") {
 
   TEST_CASE("a connection on which nothing gets through is given up within seconds") {
     asio::io_context io;
-    Station a(io, 1);
+    Station a(io, 1, MeshLimits{});
     tcp::acceptor listener(io, tcp::endpoint(asio::ip::make_address("127.0.0.1"), 0));
     a.mesh->know(id(2), "127.0.0.1:" + std::to_string(listener.local_endpoint().port()));
     std::optional<tcp::socket> deaf;  // greets and reads nothing more

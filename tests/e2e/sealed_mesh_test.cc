@@ -237,8 +237,9 @@ TEST_SUITE("e2e/sealed") {
 
   TEST_CASE("who connects and says less than a greeting makes room in time") {
     Network net;
+    const Station hasty(net.io, 3, MeshLimits{});
     asio::ip::tcp::socket socket(net.io);
-    const auto target = parse_host_port(net.a.address).value();
+    const auto target = parse_host_port(hasty.address).value();
     socket.connect({asio::ip::make_address(target.host), target.port});
     asio::write(socket, asio::buffer("\x16", 1));
     std::array<char, 1> buffer{};
