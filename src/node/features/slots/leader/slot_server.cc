@@ -166,6 +166,13 @@ std::vector<Requester> SlotServer::unanswered() const {
 
 namespace {
 
+// What renewals have reported, and no rate has taken. A quota's settlement tells that itself.
+Tokens untaken_so_far(const Reservation* tokens, const TokenStore& store) {
+  return tokens == nullptr || store.has_counters(TableId(tokens->bucket.limit).limit())
+             ? Tokens{}
+             : tokens->renewed.overdraft;
+}
+
 void note_taken(const Settled& settled, SlotSettleReply& reply) {
   if (settled.excess == Excess::kTaken) {
     reply.excess = settled.excess;
@@ -268,10 +275,11 @@ void SlotServer::end_slots(NodeId from, const SlotSettleRequest& request,
     const auto actual = first && !request.all_used ? std::optional(request.actual) : std::nullopt;
     const Reservation* const tokens = buckets_.reservations().find(id);
     const Tokens held = tokens != nullptr ? std::max(slot.cost, tokens->held()) : slot.cost;
+    const Tokens untaken = untaken_so_far(tokens, context_.store);
     const Settled settled = refund(id, actual, now);
     reply.reply.refunded += settled.refunded;
     if (actual && spec != nullptr && spec->has_tokens()) {
-      reply.reply.overdraft = std::max(Tokens{}, *actual - held);
+      reply.reply.overdraft = untaken + std::max(Tokens{}, *actual - held);
       // A slot without a cost has no reservation, and a slot may outlast its reservation.
       const bool is_unreserved =
           slot.cost == Tokens{} || now.slow - slot.since >= Reservations::kWindow;
@@ -298,7 +306,8 @@ void SlotServer::settle_late(const SlotSettleRequest& request, SlotSettleReply& 
     reply.ledger = {.limit = std::string(TableId(tokens->bucket.limit).limit()),
                     .key = tokens->bucket.key};
     reply.key_text = key_text_of(reply.ledger);
-    reply.reply = {.verdict = SettleVerdict::kSettled, .overdraft = tokens->excess(actual)};
+    reply.reply = {.verdict = SettleVerdict::kSettled,
+                   .overdraft = untaken_so_far(tokens, context_.store) + tokens->excess(actual)};
     const Settled settled = refund(request.id, actual, now);
     reply.reply.refunded = settled.refunded;
     reply.excess = settled.excess;
