@@ -29,7 +29,7 @@ def with_descendants(pid: int) -> list[int]:
 
 
 class Job:
-    def __init__(self, stage: Stage) -> None:
+    def __init__(self, stage: Stage, niceness: int = 0) -> None:
         self.stage = stage
         self.log = LOGS / (re.sub(r"\W+", "_", stage.name) + ".log")
         self.seconds = self.cpu_seconds = 0.0
@@ -38,8 +38,8 @@ class Job:
         self._deadline = self._begun + (TEST_SECONDS if stage.file else OTHER_SECONDS)
         LOGS.mkdir(parents=True, exist_ok=True)
         with self.log.open("wb") as log:
-            self.process = subprocess.Popen(["bash", "-eo", "pipefail", "-c", stage.run], cwd=ROOT, stdin=subprocess.DEVNULL,
-                                            stdout=log, stderr=log)
+            self.process = subprocess.Popen(["nice", "-n", str(niceness), "bash", "-eo", "pipefail", "-c", stage.run], cwd=ROOT,
+                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def progress(self) -> str:
         """Its name, and how far ninja has come."""
@@ -69,18 +69,24 @@ class Jobs:
     def __init__(self, tell: Callable[[str], None]) -> None:
         self._tell = tell
         self._signals: list[int] = []
+        self._background: list[Job] = []
         for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
             signal.signal(number, lambda caught, _: self._signals.append(caught))
 
-    def run(self, stages: list[Stage], at_once: int = AT_ONCE) -> Iterator[Job]:
+    def start_in_background(self, stage: Stage) -> None:
+        """The stage gets only the CPU time that the others leave."""
+        self._background.append(Job(stage, niceness=19))
+
+    def run(self, stages: list[Stage], at_once: int = AT_ONCE, with_background: bool = False) -> Iterator[Job]:
         """Starts the stages in order, and yields each job when it has ended. Says what runs while none ends."""
         waiting = list(stages)
-        running: list[Job] = []
+        running = self._background if with_background else []
         quiet_since = time.monotonic()
         try:
             while waiting or running:
                 time.sleep(0.05)
                 if self._signals:
+                    running = list({*running, *self._background})
                     raise SystemExit(128 + self._signals[0])
                 for job in [job for job in running if job.has_ended()]:
                     running.remove(job)

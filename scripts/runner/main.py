@@ -23,21 +23,29 @@ class Run:
         self._jobs = Jobs(self._tell)
         self._begun = time.monotonic()
 
-    def piece(self, name: str, stages: list[Stage]) -> None:
+    def piece(self, name: str, stages: list[Stage], background: set[str]) -> None:
         """Goes on after a failed test. A failed setup or build ends the piece."""
         self._tell(f"piece {name}")
         stages = [stage for stage in stages if not self._passed_before(stage)]
         needs = needs_of(stages)
         if needs and self._test([Stage("setup", f"scripts/setup {' '.join(needs)}")]):
             return
+        builds = builds_of(stages)
+        later = [stage for stage in stages if stage.names() & background]
+        stages = [stage for stage in stages if stage not in later]
         beside = [stage for stage in stages if not stage.alone and not stage.build]
-        for build in builds_of(stages):
+        for build in builds:
             if build in self._test([build, *beside]):
                 return
             beside = []
         built = [stage for stage in stages if not stage.alone and stage.build]
         self._test(beside + built)
         self._test([stage for stage in stages if stage.alone], at_once=1)
+        for stage in later:
+            self._jobs.start_in_background(stage)
+
+    def await_background(self) -> None:
+        self._test([], with_background=True)
 
     def _passed_before(self, stage: Stage) -> bool:
         result = self._passes.get(stage) if self._passes else None
@@ -46,10 +54,10 @@ class Run:
             self._count(stage, result)
         return result is not None
 
-    def _test(self, stages: list[Stage], at_once: int = AT_ONCE) -> list[Stage]:
+    def _test(self, stages: list[Stage], at_once: int = AT_ONCE, with_background: bool = False) -> list[Stage]:
         """Returns the stages that failed."""
         failed = []
-        for job in self._jobs.run(stages, at_once):
+        for job in self._jobs.run(stages, at_once, with_background):
             output = job.log.read_text(errors="replace")
             result = result_of(1 if job.stopped else job.process.returncode, output)
             took = f"{job.stage.name} ({'stopped after ' if job.stopped else ''}{job.seconds:.0f}s, {job.cpu_seconds:.0f}s of CPU)"
@@ -95,12 +103,14 @@ def main() -> int:
     what.add_argument("--quick", action="store_true", help=f"only {', '.join(QUICK)}")
     what.add_argument("--full", action="store_true", help="every piece; goes on where it stopped, unless a file has changed")
     parser.add_argument("--strict", action="store_true", help="fail on a skip that tests/pieces.toml does not list")
+    parser.add_argument("--background", action="append", default=[], metavar="STAGE",
+                        help="if this stage is chosen, run it at the lowest priority beside the later pieces")
     parser.add_argument("--list", action="store_true", help="only print the pieces and their stages")
     parser.add_argument("--needs", action="store_true", help="only print what scripts/setup would be asked for")
     options = parser.parse_args()
     manifest = Manifest()
     names = set(QUICK if options.quick else options.names or (manifest.pieces if options.full or options.list else ["default"]))
-    if unknown := sorted(names - manifest.names()):
+    if unknown := sorted({*names, *options.background} - manifest.names()):
         parser.error(f"no piece or stage is named {', '.join(unknown)}\n{listing(manifest.pieces)}")
     pieces = manifest.choose(names)
     if options.list or options.needs:
@@ -113,7 +123,8 @@ def main() -> int:
     passes = Passes() if options.full else None
     run = Run(manifest, options.strict, passes)
     for piece, stages in pieces.items():
-        run.piece(piece, stages)
+        run.piece(piece, stages, set(options.background))
+    run.await_background()
     if passes and not run.total.failed:
         passes.forget()
     if names == {"default"}:

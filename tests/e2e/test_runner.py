@@ -120,6 +120,21 @@ def test_a_stage_that_needs_no_build_runs_beside_it(copy):
     assert copy.run()[0][-1] == "4 passed, 0 failed, 0 skipped"
 
 
+def test_a_background_stage_runs_beside_later_pieces_and_counts(copy):
+    os.mkfifo(copy.folder / "pipe")
+    copy.write("""first = [{name = "one", run = "timeout 60 cat pipe; nice; false", build = "release one"}]
+                  second = [{name = "two", run = "timeout 60 tee pipe", alone = true}]""")
+    said, code = copy.run("--background", "one", "first", "second")
+    assert (said[-2:], code) == (["19", "3 passed, 1 failed, 0 skipped"], 1)
+
+
+def test_a_signal_ends_a_background_stage(copy):
+    copy.write("""first = [{name = "one", run = "echo $$ >pid; sleep 600"}]
+                  second = [{name = "two", run = "until [ -s pid ]; do sleep 0.1; done; kill $PPID; sleep 600"}]""")
+    assert copy.run("--background", "one", "first", "second")[1] == 143
+    assert not os.path.exists(f"/proc/{(copy.folder / 'pid').read_text().strip()}")
+
+
 def test_a_stage_installs_only_what_it_needs(copy):
     assert copy.run("spin")[1] == 0 and copy.calls() == ["setup spin", "note spin"]
     assert copy.run("--needs") == (["build lint"], 0) and copy.calls() == []
