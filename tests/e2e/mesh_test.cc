@@ -261,11 +261,12 @@ TEST_SUITE("e2e/mesh") {
     second.mesh->know(id(2), b.address);
     const auto begun = std::chrono::steady_clock::now();
     for (int i = 0; i < 100; ++i) {  // the members do not agree where it is
-      b.mesh->know(id(1), i % 2 == 0 ? first.address : second.address);
+      const Station& named = i % 2 == 0 ? first : second;
+      b.mesh->know(id(1), named.address);
       run_for(io, std::chrono::milliseconds(10));
+      REQUIRE(run_until(io, [&] { return !named.up.empty(); }));
     }
     const std::chrono::duration<double> took = std::chrono::steady_clock::now() - begun;
-    CHECK(first.up.size() + second.up.size() >= 2);
     CHECK(static_cast<double>(first.up.size() + second.up.size()) <= 60 * took.count());
   }
 
@@ -452,7 +453,8 @@ TEST_SUITE("e2e/mesh") {
     Station b(io, 2);
     acquaint(a, b);
     REQUIRE(run_until(io, [&] { return !a.up.empty() && !b.up.empty(); }));
-    const auto say_as = [&](std::uint64_t node, std::optional<base::ClusterId> cluster) {
+    const auto say_as = [&](std::uint64_t node, std::optional<base::ClusterId> cluster,
+                            std::string_view message = {}) {
       const Handshake hello{.cluster = cluster,
                             .node = id(node),
                             .boot = {node, 1},
@@ -460,18 +462,19 @@ TEST_SUITE("e2e/mesh") {
                             .connection = 7};
       std::string frames;
       append_frame(frames, FrameKind::kHello, encode(hello));
+      if (!message.empty()) {
+        append_frame(frames, FrameKind::kMessage, message);
+      }
       Stranger stranger(io, b.address);
-      stranger.say(frames);
-      run_for(io, std::chrono::milliseconds(10));
-      frames.clear();
-      append_frame(frames, FrameKind::kMessage, "you are removed");
       stranger.say(frames);
       REQUIRE(run_until(io, [&] { return stranger.is_closed(); }));
       return stranger.heard;
     };
-    CHECK(say_as(1, kCluster).find("n1 did not open this connection") != std::string::npos);
-    CHECK(say_as(3, kCluster).empty());  // nobody here knows it
-    CHECK(say_as(1, std::nullopt).find("belongs to no cluster") != std::string::npos);
+    CHECK(say_as(1, kCluster).contains("n1 did not open this connection"));
+    CHECK(say_as(1, std::nullopt).contains("belongs to no cluster"));
+    // A message before the greeting is answered ends the connection at once, with no reason given.
+    CHECK(say_as(1, kCluster, "you are removed").empty());
+    CHECK(say_as(3, kCluster, "you are removed").empty());  // nobody here knows it
     CHECK(b.frames.empty());
     CHECK(a.down.empty());
   }
