@@ -82,6 +82,34 @@ TEST_CASE("unset fairness spares the small while overload lasts") {
   CHECK(served_under(std::nullopt)[0] >= 0.8);
 }
 
+// What quiet nodes keep during an overload is lost when the limit fills up after it.
+TEST_CASE("unset fairness wastes no tokens when lasting overloads come and go") {
+  constexpr std::array<double, 5> kOverload{1100, 120, 120, 80, 80};
+  const wire::StoreCodec codec;
+  World world({.machines = kOverload.size(), .founders = 3, .shards = 1}, codec);
+  bucket::LimitSpec limit;
+  limit.name = "api";
+  limit.rate = base::Rate::per_second(kRate);
+  limit.burst = Tokens::whole(kRate);
+  world.declare(limit);
+  TimePoint at = world.now() + base::seconds(4);
+  for (int round = 0; round < 5; ++round) {
+    for (const auto& [part, lasts] : {std::pair(1.0, 7), std::pair(0.3, 3)}) {
+      const TimePoint until = at + base::seconds(lasts);
+      for (std::size_t m = 0; m < kOverload.size(); ++m) {
+        world.load({.machine = m,
+                    .limit = limit.name,
+                    .per_second = part * kOverload.at(m),
+                    .from = at,
+                    .until = until});
+      }
+      at = until;
+    }
+  }
+  CHECK_MESSAGE(world.run(at), world.broken());
+  CHECK(world.totals().admitted.as_double() >= 0.985 * world.totals().central.as_double());
+}
+
 // A spread limit with a queue, and machines whose part of admissions is measured after a warm-up.
 struct Site {
   Site(std::size_t machines, std::int64_t burst, bucket::Fairness fairness,

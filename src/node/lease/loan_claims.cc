@@ -19,23 +19,23 @@ bool ranks_before(const LoanClaims::Claim& one, const LoanClaims::Claim& other, 
 
 }  // namespace
 
-base::Tokens LoanClaims::kept_from(base::NodeId borrower, const Claim& own, bool max_min,
+base::Tokens LoanClaims::kept_from(base::NodeId borrower, const Claim& own, Precedence first,
                                    base::TimePoint now) const {
   const Claim& asking = claims_.at(borrower).claim;
   constexpr auto kMost = base::Tokens::micro(base::Tokens::kMaxMicro);
   base::Tokens kept;
-  const auto add = [&](const Claim& one) {
+  const auto add = [&](const Claim& one, bool max_min) {
     if (ranks_before(one, asking, max_min)) {
       const base::Tokens unit = std::min(one.unit, kMost.scaled(1, kClaimedRequests));
       kept = std::min(
           kMost, kept + std::max(unit.scaled(kClaimedRequests, 1), one.served.over(kClaimedTime)));
     }
   };
-  if (max_min || asking.pressed) {
-    add(own);
+  add(own, first.own);
+  if (first.peers || asking.pressed) {
     for (const auto& [peer, noted] : claims_) {
       if (now < noted.at + kClaimLasts) {
-        add(noted.claim);
+        add(noted.claim, first.peers);
       }
     }
   }

@@ -24,6 +24,12 @@ class LoanClaims {
     bool pressed = false;
   };
 
+  // Whose claims come before a borrower that is served more than they are.
+  struct Precedence {
+    bool own = false;
+    bool peers = false;
+  };
+
   void note(base::NodeId peer, const Claim& claim, base::TimePoint now) {
     claims_[peer] = {.claim = claim, .at = now};
   }
@@ -31,7 +37,7 @@ class LoanClaims {
 
   // What to keep from a borrower, whose claim was noted, for the lender's `own` requests and for
   // the other borrowers of the last seconds.
-  [[nodiscard]] base::Tokens kept_from(base::NodeId borrower, const Claim& own, bool max_min,
+  [[nodiscard]] base::Tokens kept_from(base::NodeId borrower, const Claim& own, Precedence first,
                                        base::TimePoint now) const;
 
  private:

@@ -15,6 +15,8 @@ constexpr base::Duration kQueueLingers = base::seconds(2);
 constexpr base::Duration kTurnLingers = base::milliseconds(100);
 // A share lends at least the refill of this time, so that borrowers come before it overflows.
 constexpr base::Duration kLentRefill = base::milliseconds(250);
+// Without `fairness`, a node keeps only so many requests of its part: about one page load.
+constexpr std::int64_t kRequestsKept = 8;
 
 }  // namespace
 
@@ -72,8 +74,12 @@ Tokens SharedLimit::own_part_kept_from(const LeaseRequest& request, const PeerTa
     lent = std::max(lent, lacking);  // a cost above the borrower's share must not starve
   }
   // A busy node is assured only half of an equal part.
-  const Tokens left =
+  Tokens left =
       part_.level(share_.totals().admitted, now.slow).scaled(1, peers.is_pressed_here() ? 2 : 1);
+  // What is kept is lost when the limit fills up after the overload. So by default it is little.
+  if (is_contended_) {
+    left = std::min(left, std::max(assured_, unit_.scaled(kRequestsKept, 1)));
+  }
   const Tokens reserve =
       std::max(config_.spec.lend.reserve, size.scaled(reserve_of(request), 1000));
   return std::clamp(size - reserve - lent, Tokens{}, left);
