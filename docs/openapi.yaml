@@ -2962,12 +2962,14 @@ components:
                 nullable: true
     User:
       type: object
-      required: [name, may, limits, keys]
+      required: [name, may, limits, keys, all_limits, all_keys]
       properties:
         name: {type: string, nullable: true, description: "Null if the caller sent no token, or the node has no users file."}
         may: {type: array, items: {type: string, enum: [decide, read, metrics, operate]}}
         limits: {$ref: "#/components/schemas/Names"}
         keys: {$ref: "#/components/schemas/Names"}
+        all_limits: {type: boolean, description: "False if the users file lists limits for the caller, even `*`."}
+        all_keys: {type: boolean, description: "False if the users file lists keys for the caller, even `*`."}
 
     # ---- nodes ----
     DrainRequest:

@@ -42,14 +42,15 @@ def users(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture(scope="module")
-def token(users: Path) -> str:
-    words = [BRIGADE, "user", "new", "support", users, "--may", "read", "--keys", "acme*"]
-    return subprocess.run(words, capture_output=True, text=True, check=True).stdout.strip()
+def tokens(users: Path) -> dict[str, str]:
+    return {name: subprocess.run([BRIGADE, "user", "new", name, users, "--may", "read", "--keys", keys],
+                                 capture_output=True, text=True, check=True).stdout.strip()
+            for name, keys in (("support", "acme*"), ("helpdesk", "*"))}
 
 
 @pytest.fixture(scope="module")
-def nodes(users: Path, token: str) -> Iterator[list[Node]]:
-    assert token
+def nodes(users: Path, tokens: dict[str, str]) -> Iterator[list[Node]]:
+    assert tokens
     with cluster(3, "--shards", "2", "--users", str(users), limits=LIMITS) as started:
         for i in range(60):
             spend(started[0], f"tenant-{i}", "busy", 10)
@@ -201,14 +202,15 @@ def test_a_link_shows_the_same_view(page: Page) -> None:
     assert page.run("[document.getElementById('charted').value, document.getElementById('traffic-hour').checked]") == ["tenant-2", True]
 
 
-def test_hidden_figures_are_dashes(page: Page, token: str) -> None:
+@pytest.mark.parametrize("user", ["support", "helpdesk"])
+def test_hidden_figures_are_dashes(page: Page, tokens: dict[str, str], user: str) -> None:
     try:
         page.run("sessionStorage.setItem('token', 'wrong')")
         reload(page)
         page.shows("This node asks for a token; brigade user new makes one.")
-        page.enter("token", token)
+        page.enter("token", tokens[user])
         page.click("#login button")
-        page.shows("support sign out", "You see only some keys", "tenant-0 in-memory per key 100/s, burst 100 - - -", "-/40 slots")
+        page.shows(f"{user} sign out", "You see only some keys", "tenant-0 in-memory per key 100/s, burst 100 - - -", "-/40 slots")
         assert texts(page, "#members td:nth-last-child(-n+4)") == ["-"] * 12
         assert not re.search("no requests|No limit|Nothing is refused", page.text()), page.text()
     finally:

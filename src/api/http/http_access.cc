@@ -399,6 +399,8 @@ HttpResponse user_response(const access::Caller& caller) {
   json["may"] = access::names_of(user.may);
   json["limits"] = patterns(user.limits);
   json["keys"] = patterns(user.keys);
+  json["all_limits"] = user.limits.empty();
+  json["all_keys"] = user.keys.empty();
   HttpResponse response;
   response.body = dump(json);
   return response;

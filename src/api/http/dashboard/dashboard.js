@@ -51,12 +51,12 @@ async function need(path) {
 // ---- who looks: the token stays in this tab, and goes with it ----
 
 async function showUser() {
-  /** @type {{name: string | null, limits: string[], keys: string[]}} */
+  /** @type {{name: string | null, all_limits: boolean, all_keys: boolean}} */
   const user = await need('v1/user');
   by('name').textContent = user.name || '';
   by('user').hidden = !user.name;
-  viewer.allLimits = user.limits.includes('*');
-  viewer.allKeys = user.keys.includes('*');
+  viewer.allLimits = user.all_limits;
+  viewer.allKeys = user.all_keys;
 }
 
 /** Nothing is asked until somebody has signed in. @param {string} refusal */
