@@ -119,7 +119,7 @@ struct LimitSpec {
   keepInMemory @37 :Bool;
   slowBelowOne @38 :Bool;
   chargesExcess @39 :Bool;
-  statedFairness @40 :Bool;
+  fairInOverload @40 :Bool;
   statedGrowth @41 :Bool;
   statedShrink @42 :Bool;
 

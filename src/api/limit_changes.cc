@@ -143,6 +143,10 @@ ChangeEvent limit_event(const node::ChangedLimit& limit, std::size_t most_terms)
   if (before != nullptr && after != nullptr && before->takes_excess() != after->takes_excess()) {
     (before->takes_excess() ? differing.after : differing.before)->frees = true;
   }
+  if (before != nullptr && after != nullptr &&
+      before->fair_in_overload != after->fair_in_overload) {
+    (before->fair_in_overload ? differing.after : differing.before)->stated.fairness = true;
+  }
   const auto fields = compare_fields(differing);
   const std::size_t more = differing.left_out;
   ChangeEvent event{.limit = (after != nullptr ? after : before)->name,

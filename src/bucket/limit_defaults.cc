@@ -46,7 +46,9 @@ void resolve_defaults(LimitSpec& declared, bool is_current) {
   declared.charges_excess =
       is_current && !declared.charges && !declared.frees && declared.has_tokens();
   declared.frees = false;
+  declared.fair_in_overload = is_current && !declared.states_fairness();
   declared.stated = is_current ? declared.stated : StatedDefaults();
+  declared.stated.fairness = false;
   declared.slow_below_one = false;
   declared.keep_in_memory = declared.keep_in_memory && is_current;
   declared.slow_below_one = is_current && !declared.keep_in_memory && may_have_low_rates(declared);
@@ -54,6 +56,7 @@ void resolve_defaults(LimitSpec& declared, bool is_current) {
 
 void show_former_defaults(LimitSpec& stored, std::span<const KeyTerms> by_hand) {
   stored.frees = stored.has_tokens() && !stored.takes_excess();
+  stored.stated.fairness = !stored.fair_in_overload && !stored.is_max_min();
   if (stored.slow_below_one || stored.keep_in_memory || !may_have_low_rates(stored)) {
     return;
   }

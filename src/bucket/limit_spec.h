@@ -43,7 +43,7 @@ struct SizingSpec {
 
 // Fields that a declaration gives their default values, and that mean more than unset ones.
 struct StatedDefaults {
-  bool fairness = false;
+  bool fairness = false;  // only declared and shown: see fair_in_overload
   bool growth = false;
   bool shrink = false;
   friend bool operator==(const StatedDefaults&, const StatedDefaults&) = default;
@@ -143,6 +143,8 @@ struct LimitSpec {
   bool slow_below_one = false;
   // With neither `overdraft`: a settlement above its estimate is charged. Set like slow_below_one.
   bool charges_excess = false;
+  // Without `fairness`: lasting overload is divided equally (protocol 7.6). Set likewise.
+  bool fair_in_overload = false;
   StatedDefaults stated = {};
   bool exempt = false;     // only in a key's policy (key_policy.h): never declared or sent
   std::uint32_t plan = 0;  // likewise: the plan_id() of the key's plan
@@ -174,7 +176,7 @@ struct LimitSpec {
   // A pause is kept and enforced as a ban.
   [[nodiscard]] bool has_bans() const { return ban.enabled() || pauses(); }
   [[nodiscard]] bool is_max_min() const { return fairness != Fairness::kProportional; }
-  // Unset fairness acts as `maxmin` while overload lasts, and else as `proportional`.
+  // Of a limit as it is declared or shown.
   [[nodiscard]] bool states_fairness() const { return is_max_min() || stated.fairness; }
   // A factor that is stated bounds each step of a share (protocol 7.3).
   [[nodiscard]] bool states_growth() const {

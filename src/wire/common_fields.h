@@ -116,7 +116,7 @@ void fields(auto io, Is<bucket::LimitSpec> auto& spec) {
   FIELD(KeepInMemory, spec.keep_in_memory);
   FIELD(SlowBelowOne, spec.slow_below_one);
   FIELD(ChargesExcess, spec.charges_excess);
-  FIELD(StatedFairness, spec.stated.fairness);
+  FIELD(FairInOverload, spec.fair_in_overload);
   FIELD(StatedGrowth, spec.stated.growth);
   FIELD(StatedShrink, spec.stated.shrink);
   FIELD(Regional, spec.regional);

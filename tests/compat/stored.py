@@ -41,9 +41,9 @@ def drop_retired_settings(limit: dict[str, Any]) -> None:
 def unset_former_defaults(limit: dict[str, Any]) -> None:
     """Releases up to 0.4.0 stored and showed these values for a limit that stated none."""
     shares = limit.get("bucket", {})
-    for fields, name, default in ((limit, "fairness", "proportional"), (shares, "growth", 1.5), (shares, "shrink", 0.7)):
-        if fields.get(name) == default:
-            fields[name] = None
+    for name, default in (("growth", 1.5), ("shrink", 0.7)):
+        if shares.get(name) == default:
+            shares[name] = None
 
 
 def differences(expected: Any, found: Any, path: str) -> Iterator[str]:

@@ -127,8 +127,8 @@ def test_a_stored_limit_keeps_its_kind_until_it_is_applied_again(tmp_path: Path,
         until(lambda: changed(OLD_LIMITS), "the cluster's version rises")
         back_up_and_restore()
         assert kinds() == {"in-memory"}
-        charged = {"overdraft": {"from": "free", "to": None}}
-        assert changed(OLD_LIMITS) == {"unaffected": charged} | {name: {"keep_in_memory": {"from": "true", "to": None}, **charged} for name in affected}
+        unset = {"overdraft": {"from": "free", "to": None}, "fairness": {"from": "proportional", "to": None}}
+        assert changed(OLD_LIMITS) == {"unaffected": unset} | {name: {"keep_in_memory": {"from": "true", "to": None}, **unset} for name in affected}
         assert changed(node.cli("limit", "get")) == {}
 
         node.cli("limit", "apply", "-", stdin=OLD_LIMITS)
@@ -137,6 +137,23 @@ def test_a_stored_limit_keeps_its_kind_until_it_is_applied_again(tmp_path: Path,
         back_up_and_restore()
         assert (kinds(), changed(OLD_LIMITS)) == ({"slow"}, {})
         assert [decided(node, {"limit": "comments", "key": "bob"})[0] for _ in range(2)] == [200, 429]
+
+
+def test_a_stored_limit_stays_proportional_until_it_is_applied_again(monkeypatch: pytest.MonkeyPatch) -> None:
+    def policies() -> list[str]:
+        return [node.get(f"/v1/buckets/{name}")["fairness"]["policy"] for name in ("stated", "unset")]
+
+    limits = "limits: [{name: stated, rate: 100/s, fairness: proportional}, {name: unset, rate: 100/s}]"
+    monkeypatch.setenv("BRIGADE_TEST_VERSION", "14")
+    with cluster(1, limits=limits) as (node,):
+        node.end()
+        monkeypatch.delenv("BRIGADE_TEST_VERSION")
+        node.start()
+        node.await_ready()
+        until(lambda: policies() == ["proportional", "proportional"], "the cluster's version rises")
+        node.cli("limit", "apply", "-", stdin=limits)
+        assert policies() == ["proportional", "default"]
+        assert node.cli("events").count("fairness") == 1
 
 
 @pytest.mark.parametrize(("fields", "warns"), [

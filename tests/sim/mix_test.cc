@@ -21,10 +21,11 @@ std::set<std::string> fields_of(const bucket::LimitSpec& spec, bool all) {
                priorities, queue, shadow, window, window_start, sliding, charges, frees,
                unused_keep, max_keys, keys, in_flight, hold, adapt, ban, max_pause, plans, match,
                keep_keys, overage, notify_at, count_all, regional, protect, client_reset,
-               keep_in_memory, slow_below_one, charges_excess, stated, exempt, plan] = spec;
-  CHECK_FALSE((exempt || plan != 0));               // only a key's policy has these
-  CHECK_FALSE(unused_keep);                         // only a stored limit has it
-  CHECK_FALSE((slow_below_one || charges_excess));  // nodes set them
+               keep_in_memory, slow_below_one, charges_excess, fair_in_overload, stated, exempt,
+               plan] = spec;
+  CHECK_FALSE((exempt || plan != 0));  // only a key's policy has these
+  CHECK_FALSE(unused_keep);            // only a stored limit has it
+  CHECK_FALSE((slow_below_one || charges_excess || fair_in_overload));  // nodes set them
   const bucket::LimitSpec plain;
   std::set<std::string> names;
   if (all || spec.has_ceilings()) {

@@ -399,7 +399,7 @@ class Sampler {
   void fill(bucket::LimitSpec& value) {
     fill_fields(value);
     value.keys.clear();  // never sent
-    value.exempt = value.frees = false;
+    value.exempt = value.frees = value.stated.fairness = false;
     value.plan = 0;
     value.max_pause -= value.max_pause % base::milliseconds(1);
     if (value.declared.period > base::Duration::zero()) {

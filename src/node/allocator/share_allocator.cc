@@ -424,7 +424,7 @@ void ShareAllocator::follow_overload(const bucket::LimitSpec& spec, Limit& limit
     limit.overloaded_until = now + kOverloadPause;
   }
   // A queue promises an order, and nodes with their own parts would let newcomers pass it.
-  if (now >= limit.overloaded_until || spec.states_fairness() ||
+  if (now >= limit.overloaded_until || !spec.fair_in_overload ||
       spec.queue.max_wait > base::Duration::zero()) {
     limit.contended_from = base::kNever;
   } else if (limit.contended_from == base::kNever) {

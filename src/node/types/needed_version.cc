@@ -15,7 +15,8 @@ bool keeps_skips(const CounterUpdate& update) {
 
 bool uses_safe_defaults(const bucket::LimitSpec& spec) {
   return spec.slow_below_one || spec.keep_in_memory || spec.charges_excess ||
-         spec.stated != bucket::StatedDefaults() || bucket::is_large_window(spec);
+         spec.fair_in_overload || spec.stated != bucket::StatedDefaults() ||
+         bucket::is_large_window(spec);
 }
 
 }  // namespace
