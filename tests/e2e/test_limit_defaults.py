@@ -153,7 +153,7 @@ def test_a_stored_limit_stays_proportional_until_it_is_applied_again(monkeypatch
         until(lambda: policies() == ["proportional", "proportional"], "the cluster's version rises")
         node.cli("limit", "apply", "-", stdin=limits)
         assert policies() == ["proportional", "default"]
-        assert node.cli("events").count("fairness") == 1
+        assert node.cli("events").count("fairness proportional") == 1
 
 
 @pytest.mark.parametrize(("fields", "warns"), [

@@ -198,11 +198,11 @@ auto fields(T& t) {
     return std::tie(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, u, v, w, x, y, z, aa,
                     ab, ac, ad, ae, af, ag);
   } else {
-    static_assert(kCount == 41, "add a branch for this number of fields");
+    static_assert(kCount == 42, "add a branch for this number of fields");
     auto& [a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, u, v, w, x, y, z, aa, ab, ac,
-           ad, ae, af, ag, ah, ai, aj, ak, al, am, an, ao, ap] = t;
+           ad, ae, af, ag, ah, ai, aj, ak, al, am, an, ao, ap, aq] = t;
     return std::tie(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, u, v, w, x, y, z, aa,
-                    ab, ac, ad, ae, af, ag, ah, ai, aj, ak, al, am, an, ao, ap);
+                    ab, ac, ad, ae, af, ag, ah, ai, aj, ak, al, am, an, ao, ap, aq);
   }
 }
 
