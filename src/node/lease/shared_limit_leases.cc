@@ -138,13 +138,12 @@ Tokens SharedLimit::withheld(NodeId borrower, const LeaseRequest& request, const
   const Tokens below = part >= size.scaled(1, 2) ? part : Tokens{};
   const Rate demand = below > Tokens{} ? Rate{} : demand_.rate_within(kept, now.slow);
   const Rate own = served(now);
-  Tokens claimed =
-      claims_.kept_from(borrower,
-                        {.served = own > Rate{} ? std::min(own, demand) : demand,
-                         .unit = unit_,
-                         .reserve = kept,
-                         .pressed = peers.is_pressed_here()},
-                        {.own = is_max_min(), .peers = config_.spec.is_max_min()}, now.slow);
+  const LoanClaims::Claim claim{.served = own > Rate{} ? std::min(own, demand) : demand,
+                                .unit = unit_,
+                                .reserve = kept,
+                                .pressed = peers.is_pressed_here()};
+  Tokens claimed = claims_.kept_from(
+      borrower, claim, {.own = is_max_min(), .peers = config_.spec.is_max_min()}, now.slow);
   if (peers.is_pressed_here() && own > Rate{}) {
     // Its share is all that is assured to it. Floods would take it in crumbs, before a request
     // fits.

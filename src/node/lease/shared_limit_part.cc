@@ -15,8 +15,14 @@ constexpr base::Duration kQueueLingers = base::seconds(2);
 constexpr base::Duration kTurnLingers = base::milliseconds(100);
 // A share lends at least the refill of this time, so that borrowers come before it overflows.
 constexpr base::Duration kLentRefill = base::milliseconds(250);
-// Without `fairness`, a node keeps only so many requests of its part: about one page load.
+// Without `fairness`, a node keeps only so many requests of its part, about one page load. What it
+// keeps is lost when the limit fills up after the overload.
 constexpr std::int64_t kRequestsKept = 8;
+
+// A collection names no unit, and asks for what one request lacks.
+Tokens lacking_for_one(const bucket::LendRequest& wants) {
+  return wants.unit > Tokens{} ? wants.unit : wants.want;
+}
 
 }  // namespace
 
@@ -67,22 +73,18 @@ Tokens SharedLimit::own_part_kept_from(const LeaseRequest& request, const PeerTa
     return {};
   }
   const Tokens size = share_.bucket().size();
-  // A collection names no unit, and asks for what one request lacks.
-  const Tokens lacking = request.wants.unit > Tokens{} ? request.wants.unit : request.wants.want;
+  const Tokens lacking = lacking_for_one(request.wants);
   Tokens lent = std::min(size.scaled(1, 2), std::max(lacking, share_.rate().over(kLentRefill)));
   if (request.waits && request.own.level >= request.own.most.scaled(9, 10)) {
     lent = std::max(lent, lacking);  // a cost above the borrower's share must not starve
   }
   // A busy node is assured only half of an equal part.
-  Tokens left =
+  const Tokens left =
       part_.level(share_.totals().admitted, now.slow).scaled(1, peers.is_pressed_here() ? 2 : 1);
-  // What is kept is lost when the limit fills up after the overload. So by default it is little.
-  if (is_contended_) {
-    left = std::min(left, std::max(assured_, unit_.scaled(kRequestsKept, 1)));
-  }
+  const Tokens most = is_contended_ ? std::max(assured_, unit_.scaled(kRequestsKept, 1)) : left;
   const Tokens reserve =
       std::max(config_.spec.lend.reserve, size.scaled(reserve_of(request), 1000));
-  return std::clamp(size - reserve - lent, Tokens{}, left);
+  return std::clamp(size - reserve - lent, Tokens{}, std::min(left, most));
 }
 
 }  // namespace brigade::node
