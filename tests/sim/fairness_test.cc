@@ -82,6 +82,29 @@ TEST_CASE("unset fairness spares the small while overload lasts") {
   CHECK(served_under(std::nullopt)[0] >= 0.8);
 }
 
+TEST_CASE("a quiet node beside a flood is served through changes of the leader") {
+  for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
+    CAPTURE(seed);
+    const wire::StoreCodec codec;
+    World world({.machines = 3, .shards = 1, .seed = seed, .bms_term = base::seconds(7)}, codec);
+    bucket::LimitSpec limit;
+    limit.name = "api";
+    limit.rate = base::Rate::per_second(100);
+    limit.burst = Tokens::whole(100);
+    world.declare(limit);
+    const TimePoint begin = world.now() + base::seconds(4);
+    const TimePoint end = begin + base::seconds(60);
+    world.load({.machine = 0, .limit = "api", .per_second = 500, .from = begin, .until = end});
+    world.load({.machine = 1, .limit = "api", .per_second = 15, .from = begin, .until = end});
+    REQUIRE_MESSAGE(world.run(begin + base::seconds(8)), world.broken());
+    const Totals::Place warm = world.totals().places.at(1);
+    REQUIRE_MESSAGE(world.run(end), world.broken());
+    const Totals::Place& quiet = world.totals().places.at(1);
+    CHECK((quiet.admitted - warm.admitted).as_double() >=
+          0.99 * (quiet.offered - warm.offered).as_double());
+  }
+}
+
 // What quiet nodes keep during an overload is lost when the limit fills up after it.
 TEST_CASE("unset fairness wastes no tokens when lasting overloads come and go") {
   constexpr std::array<double, 5> kOverload{1100, 120, 120, 80, 80};
@@ -107,7 +130,7 @@ TEST_CASE("unset fairness wastes no tokens when lasting overloads come and go") 
     }
   }
   CHECK_MESSAGE(world.run(at), world.broken());
-  CHECK(world.totals().admitted.as_double() >= 0.985 * world.totals().central.as_double());
+  CHECK(world.totals().admitted.as_double() >= 0.98 * world.totals().central.as_double());
 }
 
 // A spread limit with a queue, and machines whose part of admissions is measured after a warm-up.

@@ -136,6 +136,15 @@ void ShareAllocator::reported(NodeId from, Account account, const DemandReport& 
   if (config == nullptr || lingers(account)) {
     return;
   }
+  // A node that claims its part has been told that the overload lasts. A new leader believes that
+  // until the other nodes have had time to report.
+  if (report.claims_part && !contended_.contains(config->spec.name)) {
+    if (limit.overloaded_until == base::TimePoint::min()) {
+      limit.overloaded_until = now + kOverloadLasts;
+    }
+    limit.contended_from = now;
+    follow_overload(config->spec, limit, now);
+  }
   for (const NodeId other : limit.index.found_at(from, config->spec.rate, now)) {
     COVERED("a node that lacks tokens hears where some have turned up");
     sends.push_back({.to = other,
@@ -417,7 +426,6 @@ SharePlan ShareAllocator::plan(const LedgerId& id, Limit& limit, const Ledger& l
   return plan;
 }
 
-// Nodes that claim their part have heard from an earlier leader that the overload lasts.
 void ShareAllocator::follow_overload(const bucket::LimitSpec& spec, Limit& limit,
                                      base::TimePoint now) {
   if (limit.plan.overloaded) {
@@ -428,9 +436,7 @@ void ShareAllocator::follow_overload(const bucket::LimitSpec& spec, Limit& limit
       spec.queue.max_wait > base::Duration::zero()) {
     limit.contended_from = base::kNever;
   } else if (limit.contended_from == base::kNever) {
-    const bool is_claimed =
-        std::ranges::any_of(limit.reports, [](const auto& one) { return one.second.claims_part; });
-    limit.contended_from = is_claimed ? now : now + kOverloadLasts;
+    limit.contended_from = now + kOverloadLasts;
   }
   if (now >= limit.contended_from) {
     contended_.insert(spec.name);

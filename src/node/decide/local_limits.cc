@@ -232,7 +232,9 @@ void LocalLimits::follow_leader(NodeId leader, const RenewReply& answer, Instant
       one.limit->forbid_lending(no_lend.contains(name));
       one.limit->forbid_borrowing(no_borrow.contains(name));
       one.limit->assure(assured.contains(name) ? assured.at(name) : Tokens{});
-      one.limit->set_contended(contended.contains(name));
+      if (!is_new) {
+        one.limit->set_contended(contended.contains(name));
+      }
       const auto level = levels.find(name);
       one.limit->told(level == levels.end() ? nullptr : level->second, peers_, now);
       one.report_due = one.report_due || is_new;
