@@ -205,7 +205,8 @@ bool ClusterHistory::wants_status(std::int64_t wall_ms) const {
 
 void ClusterHistory::saw(const node::StatusView& status, std::int64_t wall_ms) {
   saw_leaders(status, wall_ms);
-  const bool all = !status.limits_total;
+  // A limit that a starting node does not know yet would later pass for a new one.
+  const bool all = !status.limits_total && !status.limits_incomplete;
   const std::int64_t last_ms = all ? saw_all_ms_ : counted_ms_;
   // Without limits, a status is worth counting only in a cluster that has just CL.THROTTLE.
   const bool only_throttle = status.throttle && limits_.empty();

@@ -219,6 +219,16 @@ TEST_CASE("of a limit that is declared after the start everything counts") {
   CHECK(told(history)["limits"][0]["admitted"] == 8.0);
 }
 
+TEST_CASE("what peers counted before a starting node knew the limit does not count") {
+  ClusterHistory history;
+  history.saw(member(1, "n1"), {}, kStart);
+  node::StatusView starting;
+  starting.limits_incomplete = true;
+  history.saw(starting, kStart);
+  history.saw(status({{"n1", totals(5)}, {"n2", totals(1000)}}), kStart + kMinute);
+  CHECK(told(history)["limits"][0]["admitted"] == 5.0);
+}
+
 TEST_CASE("what is older than an hour is forgotten, and a limit that is gone") {
   ClusterHistory history;
   history.saw(status({{"n1", totals(0)}}), kStart);
