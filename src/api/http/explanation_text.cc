@@ -30,9 +30,11 @@ CauseWords words_of(node::ShareCause cause) {
               "Peak demand exceeds the limit, which is divided in proportion to demand.",
               "a peak of demand exceeded the limit, which was divided in proportion to demand"};
     case ShareCause::kMaxMin:
-      return {"maxmin",
-              "Peak demand exceeds the limit, so nodes get equal shares, up to their demand.",
-              "a peak of demand exceeded the limit, so nodes got equal shares, up to their demand"};
+      return {
+          "maxmin",
+          "Peak demand exceeds the limit, so each node in use gets at least an equal share, "
+          "and lends what it does not need.",
+          "a peak of demand exceeded the limit, so each node in use got at least an equal share"};
     case ShareCause::kPriority:
       return {"priority",
               "Peak demand exceeds the limit, and a higher priority gets its demand first.",
@@ -236,11 +238,13 @@ std::string summary_sentence(const node::Explanation& explanation) {
   return own + ceilings_sentence(explanation);
 }
 
-std::string share_sentence(const node::ExplainedShare& share, const bucket::SizingSpec& sizing) {
+std::string share_sentence(const node::ExplainedShare& share,
+                           const node::Explanation& explanation) {
   if (!share.planned) {
     return "The shard's leader has reported no plan for this node.";
   }
-  if (const auto bound = bound_of(share, sizing)) {
+  const bucket::LimitSpec* const spec = explanation.view ? &explanation.view->spec : nullptr;
+  if (const auto bound = bound_of(share, spec != nullptr ? spec->sizing : bucket::SizingSpec())) {
     return bound_sentence(share, *bound);
   }
   std::string text = words_of(share.planned->cause).text;
@@ -248,6 +252,14 @@ std::string share_sentence(const node::ExplainedShare& share, const bucket::Sizi
   if (share.planned->cause == node::ShareCause::kIdle &&
       share.offered > share.rate.scaled(kHardlyAny, 1000)) {
     text = "The node's requests have just paused, and it keeps its share.";
+  }
+  base::Rate offered;
+  for (const node::ExplainedShare& one : explanation.shares) {
+    offered = capped_sum(offered, one.offered);
+  }
+  if (share.planned->cause == node::ShareCause::kDemand && spec != nullptr &&
+      offered > spec->rate) {
+    text = "Demand has just dropped below the limit, so the share follows the node's demand.";
   }
   if (share.planned->cause == node::ShareCause::kPressed) {
     const std::string why = share.load ? pressed_clause(*share.load) : "";

@@ -10,7 +10,7 @@ namespace brigade::api {
 // What a request would be told now, and what an operator can do about it.
 std::string summary_sentence(const node::Explanation& explanation);
 // Why the node has its share.
-std::string share_sentence(const node::ExplainedShare& share, const bucket::SizingSpec& sizing);
+std::string share_sentence(const node::ExplainedShare& share, const node::Explanation& explanation);
 const char* cause_name(node::ShareCause cause);
 // Why the share was resized, to follow a colon.
 std::string resize_clause(const node::ShareResize& resize);

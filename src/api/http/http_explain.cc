@@ -198,8 +198,7 @@ ordered_json explained_share_json(const node::ExplainedShare& share,
   out["planned_size"] =
       share.planned ? ordered_json(share.planned->size.as_double()) : ordered_json();
   out["cause"] = share.planned ? ordered_json(cause_name(share.planned->cause)) : ordered_json();
-  out["why"] = share_sentence(
-      share, explanation.view ? explanation.view->spec.sizing : bucket::SizingSpec());
+  out["why"] = share_sentence(share, explanation);
   out["override"] = override_or_null(share.by_hand);
   const auto forecast = share.planned ? share.planned->forecast : std::nullopt;
   out["forecast"] = forecast ? ordered_json(forecast->as_double()) : ordered_json();

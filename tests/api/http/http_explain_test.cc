@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
 
+#include "api/http/explanation_text.h"
 #include "api/http/http_access.h"
 
 namespace brigade::api::http_explain_test {
@@ -167,6 +168,21 @@ TEST_CASE("a share has its node's forecast and load, and its last resize") {
   const auto seen = std::get<Explanation>(seen_by({.name = "a", .limits = {"api"}}, explanation));
   CHECK(told(seen).at("load").is_null());
   CHECK(told(seen).at("last_resize").is_object());
+}
+
+TEST_CASE("a share's sentence does not deny the overload that the table shows") {
+  Explanation explanation{.limit = "api", .view = node::LimitView{}};
+  explanation.view->spec.rate = base::Rate::per_second(100);
+  explanation.shares.resize(2);
+  const auto sentence_at = [&](std::int64_t each) {
+    for (node::ExplainedShare& share : explanation.shares) {
+      share.offered = base::Rate::per_second(each);
+      share.planned = node::PlannedShare{};
+    }
+    return share_sentence(explanation.shares[0], explanation);
+  };
+  CHECK(sentence_at(40).starts_with("The limit has enough for all"));
+  CHECK(sentence_at(60).starts_with("Demand has just dropped below the limit"));
 }
 
 }  // namespace brigade::api::http_explain_test
