@@ -43,6 +43,13 @@ class Call:
             return untold
         return self.told if self.told is not None else 0 if self.query["end"] == "reject" else untold
 
+    def renewed_costs(self, limit):
+        """What a stream may have cost at a renewal in February. Only a slot's short hold gets it renewed so soon."""
+        words, each = self.query["words"], self.query.get("used", 0)
+        if f"/{limit}-reserved/busy" not in self.route or self.served + words * self.query["ms"] / 1000 < -CLOCK_ERROR:
+            return set()
+        return {each * count for count in range(1, words) if each * count < self.owes(limit)}
+
 
 @dataclasses.dataclass
 class Customer:
@@ -89,6 +96,7 @@ def limits_file(customers):
 
 def january_totals(calls, limit, transit):
     """What January's bill may be. A call belongs wholly to one month, and may choose only at the edge.
+    But what a stream costs after a renewal in February belongs to February.
 
     A decided call was charged between its sending and its handler's start. An undecided one may be dated later by `transit`,
     the time that its first attempt or its report was under way. That a report is sent late must not move it.
@@ -97,7 +105,8 @@ def january_totals(calls, limit, transit):
     for call in calls:
         if (owed := call.owes(limit)) and call.sent < CLOCK_ERROR:
             is_sure = call.served + (0 if call.decided else transit) < -CLOCK_ERROR
-            totals = {total + owed for total in totals} | (set() if is_sure else totals)
+            parts = {owed} | call.renewed_costs(limit) | (set() if is_sure else {0})
+            totals = {total + part for total in totals for part in parts}
     return totals
 
 
