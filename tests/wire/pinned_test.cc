@@ -34,7 +34,7 @@ constexpr std::array<std::uint64_t, 18> kCommands{
     2059715324497455624U,   // ReturnSession
     14105109729952029675U,  // ReclaimSession
     4946776405984661898U,   // ChangeShares
-    6975169209258570929U,   // Configure
+    861758497308325452U,    // Configure
     16912654194071915093U,  // StrictBatch
     16420106736926620248U,  // SetOverride
     9397130507566348587U,   // ClearOverride
@@ -51,7 +51,7 @@ constexpr std::array<std::uint64_t, 18> kCommands{
 };
 constexpr std::array<std::uint64_t, 22> kRecords{
     5262449215094292828U,   // MetaRecord
-    146902213273050119U,    // ConfigRecord
+    14082550136221774071U,  // ConfigRecord
     6584520858109390695U,   // std::monostate
     13984658934448326273U,  // SessionRecord
     15709176582016918973U,  // LedgerRecord
@@ -77,16 +77,16 @@ constexpr std::array<std::uint64_t, 51> kMessages{
     6636437581949915137U,   // OpenSessionRequest
     4026232912481536411U,   // OpenSessionReply
     14639821776631407099U,  // RenewRequest
-    2703445808682122197U,   // RenewReply
+    8032877399450307556U,   // RenewReply
     17107092078656223574U,  // ConfigHint
     8852528140388048291U,   // LeaderHint
     11191927458964968470U,  // RightsNotice
     14257526156055647890U,  // ShrunkNotice
-    13826821060585485204U,  // LeaseRequest
+    10738039940815219582U,  // LeaseRequest
     13846697379202387686U,  // LeaseReply
-    9521334550815021845U,   // DecisionRequests
+    2020406406328897823U,   // DecisionRequests
     8102966620654309749U,   // DecisionReplies
-    14998426120185510539U,  // ProposeRequest
+    6216078442242743960U,   // ProposeRequest
     8800718929629595988U,   // ProposeReply
     14073997648783580514U,  // TransferRequest
     8782160568945710648U,   // TransferReply
@@ -110,7 +110,7 @@ constexpr std::array<std::uint64_t, 51> kMessages{
     4352373629925499990U,   // AdaptReports
     4124126637989255208U,   // AdaptNotices
     9993535957252083062U,   // BackupRequest
-    17267070466555669272U,  // BackupReply
+    5010767406322323799U,   // BackupReply
     15462920087915738276U,  // UsageRequest
     3699163063553683074U,   // UsageReply
     3054201142555153617U,   // SlotRenewRequest

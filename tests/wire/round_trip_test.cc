@@ -45,7 +45,7 @@ TEST_SUITE("wire/round_trip") {
     CHECK(kFields<node::LeaseRequest> == 15);
     CHECK(kFields<node::DemandReport> == 8);
     CHECK(kFields<node::LedgerId> == 2);
-    CHECK(kFields<bucket::LimitSpec> == 41);
+    CHECK(kFields<bucket::LimitSpec> == 42);
     CHECK(kFields<raft::TimeoutNow> == 1);
   }
 

@@ -463,7 +463,7 @@ TEST_CASE("overrides of nodes go to the members of the same names, and pins to e
   CHECK(next.load(number, pages) ==
         std::vector<std::string>{"the override of api on n2, because no member has that name"});
   next.step(Step::kFinish, number, pages.front());
-  CHECK(next.node().limits().at("adaptive").spec == adaptive);
+  CHECK(next.node().limits().at("adaptive").spec == old.node().limits().at("adaptive").spec);
   for (const auto& [shard, replica] : next.node().replicas()) {
     const auto& overrides = replica->store().overrides();
     CHECK(overrides.contains({"adaptive", NodeId()}));
