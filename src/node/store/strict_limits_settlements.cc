@@ -6,6 +6,13 @@
 #include "node/store/strict_limits.h"
 
 namespace brigade::node {
+namespace {
+
+Tokens unused_of(const Reservation& one, Tokens actual) {
+  return one.reserved - std::min(one.reserved, one.uncounted(actual));
+}
+
+}  // namespace
 
 Settled StrictLimits::apply(const StrictSettle& settle, const Context& shard) {
   using Act = CallStep::Act;
@@ -125,6 +132,11 @@ Settled StrictLimits::settle_one(const StrictSettle& settle, const Context& shar
   Settled told = of_quota            ? *of_quota
                  : config != nullptr ? refund(*one, settle, config->spec, shard)
                                      : Settled();
+  // The override or plan under which it last was may be gone, but a sliding window stays the key's.
+  if (!of_quota && config == nullptr && shard.buckets.version() >= kRealCostVersion) {
+    told.refunded = windows_.withdraw(bucket.key, one->since - one->renewed.age,
+                                      unused_of(*one, settle.actual));
+  }
   if (settle.settler != 0) {
     told.overdraft = one->excess(settle.actual);
     if (!of_quota) {
@@ -147,7 +159,7 @@ Settled StrictLimits::refund(const Reservation& one, const StrictSettle& settle,
                           bug_ == Bug::kWindowSettled;
   Tokens of_window;
   if (takes_back && !one.settled && !(settle.calls_off && bug_ == Bug::kWindowKeepsRefused)) {
-    const Tokens unused = one.reserved - std::min(one.reserved, one.uncounted(settle.actual));
+    const Tokens unused = unused_of(one, settle.actual);
     of_window = windows_.withdraw(bucket.key, one.since - one.renewed.age,
                                   bug_ == Bug::kWindowSettled ? one.reserved : unused);
   }
