@@ -2,6 +2,7 @@
 // While those are in doubt, a key has one Balance for each possibility.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 
@@ -103,6 +104,11 @@ class Balance {
   [[nodiscard]] double window_ends() const { return window_ends_; }
   // Below zero in debt. Requires: the terms have a bucket.
   [[nodiscard]] Range left() const;
+  // The debt that left() may not show, because pots cover it.
+  [[nodiscard]] double covered_debt() const {
+    return left().least > 0 ? std::clamp(spent_.most, terms_.burst, terms_.depth()) - terms_.burst
+                            : 0;
+  }
   // What requests take before they draw from the pots.
   [[nodiscard]] Range room() const;
   [[nodiscard]] Pots pots() const { return terms_.quota ? purse_.pots(terms_.overage) : Pots{}; }

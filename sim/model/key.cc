@@ -447,6 +447,7 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
   sliding_.add(cost, open.asked, sure > 0, id);
   if (open.ask.reserves && cost == 0) {
     sliding_.add(kLeastEstimate, open.asked, false);
+    branches_.each([&](Balance& balance) { balance.count({0, kLeastEstimate}, outlook.first); });
   }
   has_place_ = is_steady;
   if (open.ask.reserves || outlook.slots.most > 0) {

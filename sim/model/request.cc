@@ -174,6 +174,7 @@ void Outlook::add(const Balance& balance, Range level, const Ask& ask, double in
     return;
   }
   left.widen({level.least - in_flight, level.most});
+  debt = std::min(debt, terms.depth() - terms.burst - balance.covered_debt());
   fastest_rate = std::max(fastest_rate, balance.fastest_rate());
   note(kBeFull, balance.left().most >= terms.burst - kRounding);
   priced = priced || terms.priced;

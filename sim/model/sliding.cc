@@ -54,8 +54,10 @@ Range Sliding::left(const Balance& balance) const {
     return bucket;
   }
   const Range in_window = used(conditions_->now, length, balance.era().resets);
-  Range room = Range::of(balance.terms().burst);
-  room.add(-in_window.most, -in_window.least);
+  // After a lowering the window may hold more than its number, which counts as debt.
+  const double number = balance.terms().burst;
+  const Range room{number - std::min(in_window.most, balance.terms().depth()),
+                   std::max(0.0, number - in_window.least)};
   return {bucket_refuses_ ? std::min(room.least, bucket.least) : room.least,
           std::min(room.most, bucket.most)};
 }
