@@ -34,11 +34,19 @@ if(BRIGADE_FUZZ)
   set(BRIGADE_SANITIZE "fuzzer-no-link,address,undefined")
 endif()
 
-# No object names the folder of this clone, so ccache serves every clone. Huge pages make compilers faster.
+# Clang is about 15 % faster with jemalloc and huge pages. A build for another processor would find that processor's library.
+if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND NOT CMAKE_CROSSCOMPILING)
+  find_library(COMPILERS_ALLOCATOR libjemalloc.so)
+  if(COMPILERS_ALLOCATOR)
+    set(allocator LD_PRELOAD=${COMPILERS_ALLOCATOR} MALLOC_CONF=thp:always)
+  endif()
+endif()
+# No object names the folder of this clone, so ccache serves every clone.
 add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 find_program(CCACHE_PROGRAM ccache)
 if(CCACHE_PROGRAM)
-  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} GLIBC_TUNABLES=glibc.malloc.hugetlb=1 ${CCACHE_PROGRAM})
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR}
+      GLIBC_TUNABLES=glibc.malloc.hugetlb=1 ${allocator} ${CCACHE_PROGRAM})
 endif()
 
 # Ninja would start more compilers than there are processors, and each of them may take 2 GB.
