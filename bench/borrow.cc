@@ -266,7 +266,7 @@ class PingPong {
   std::thread echo_;
 };
 
-void print(const char* name, const std::vector<Percentiles>& rounds) {
+void print_rounds(const char* name, const std::vector<Percentiles>& rounds) {
   std::printf("\"%s\": {", name);
   for (const auto& [label, value] :
        {std::pair{"p50", &Percentiles::p50}, std::pair{"p99", &Percentiles::p99}}) {
@@ -310,9 +310,9 @@ int run(int argc, char** argv) {
     bare.push_back(percentiles(ping_pong.run(times)));
   }
   std::printf("{");
-  print("borrow", borrowed);
+  print_rounds("borrow", borrowed);
   std::printf(", ");
-  print("pingpong", bare);
+  print_rounds("pingpong", bare);
   std::printf(", \"bytes\": [%zu, %zu]}\n", there, back);
   lender.io().stop();
   loop.join();

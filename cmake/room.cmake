@@ -1,6 +1,7 @@
 # brigade_together(TARGET): its sources are compiled as one, see BRIGADE_UNITY.
 function(brigade_together target)
   set_target_properties(${target} PROPERTIES UNITY_BUILD ${BRIGADE_UNITY} UNITY_BUILD_BATCH_SIZE 0)
+  set_property(GLOBAL APPEND PROPERTY BRIGADE_TOGETHER ${target}) # for precompiled.cmake
 endfunction()
 
 # brigade_in_batches(TARGET COUNT): its sources are compiled as COUNT units, each of sources that are listed next to each other.

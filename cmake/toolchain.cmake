@@ -41,11 +41,11 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND NOT CMAKE_CROSSCOMPILING)
     set(allocator LD_PRELOAD=${COMPILERS_ALLOCATOR} MALLOC_CONF=thp:always)
   endif()
 endif()
-# No object names the folder of this clone, so ccache serves every clone.
+# No object names the folder of this clone, so ccache serves every clone. Precompiled headers need CCACHE_SLOPPINESS.
 add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 find_program(CCACHE_PROGRAM ccache)
 if(CCACHE_PROGRAM)
-  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR}
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_SLOPPINESS=pch_defines,time_macros
       GLIBC_TUNABLES=glibc.malloc.hugetlb=1 ${allocator} ${CCACHE_PROGRAM})
 endif()
 
