@@ -136,16 +136,14 @@ ChangeEvent limit_event(const node::ChangedLimit& limit, std::size_t most_terms)
   const LimitSpec* const before = limit.before ? &*limit.before : nullptr;
   const LimitSpec* const after = limit.after ? &*limit.after : nullptr;
   DifferingTerms differing = differing_terms(before, after, most_terms);
+  for (std::optional<LimitSpec>* side : {&differing.before, &differing.after}) {
+    if (*side) {
+      bucket::show_former_defaults(**side);
+    }
+  }
   // The new default may be all that has changed.
   if (before != nullptr && after != nullptr && after->slow_below_one && !before->slow_below_one) {
     differing.before->keep_in_memory = bucket::may_have_low_rates(*before);
-  }
-  if (before != nullptr && after != nullptr && before->takes_excess() != after->takes_excess()) {
-    (before->takes_excess() ? differing.after : differing.before)->frees = true;
-  }
-  if (before != nullptr && after != nullptr &&
-      before->fair_in_overload != after->fair_in_overload) {
-    (before->fair_in_overload ? differing.after : differing.before)->stated.fairness = true;
   }
   const auto fields = compare_fields(differing);
   const std::size_t more = differing.left_out;

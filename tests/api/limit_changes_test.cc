@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+#include "bucket/limit_defaults.h"
+
 namespace brigade::api::limit_changes_test {
 
 using node::ChangeEvent;
@@ -12,6 +14,7 @@ bucket::LimitSpec limit(const std::string& name, std::int64_t per_second) {
   spec.name = name;
   spec.set_rate({.amount = base::Tokens::whole(per_second), .period = base::seconds(1)});
   spec.burst = base::Tokens::whole(20);
+  bucket::resolve_defaults(spec, true);
   return spec;
 }
 
@@ -31,6 +34,18 @@ TEST_CASE("a limit's event says what it was and is, and names only what differs"
   CHECK(events[2] == ChangeEvent{.limit = "old", .from = "rate 5/s, burst 20"});
   CHECK(limit_events(node::Done{}).empty());
   CHECK(limit_events(node::Refusal::conflict("too many")).empty());
+}
+
+TEST_CASE("a new or deleted limit's event names the former defaults that it has chosen") {
+  bucket::LimitSpec chosen = limit("api", 10);
+  chosen.stated.fairness = true;
+  chosen.frees = true;
+  bucket::resolve_defaults(chosen, true);
+  const auto events = events_of({{.after = chosen}, {.before = chosen}});
+  REQUIRE(events.size() == 2);
+  CHECK(events[0].to.contains("fairness proportional"));
+  CHECK(events[0].to.contains("overdraft free"));
+  CHECK(events[1].from == events[0].to);
 }
 
 TEST_CASE("a field that was not there has a word all the same") {
