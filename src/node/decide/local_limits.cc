@@ -232,7 +232,7 @@ void LocalLimits::follow_leader(NodeId leader, const RenewReply& answer, Instant
       one.limit->forbid_lending(no_lend.contains(name));
       one.limit->forbid_borrowing(no_borrow.contains(name));
       one.limit->assure(assured.contains(name) ? assured.at(name) : Tokens{});
-      if (!is_new) {
+      if (!is_new) {  // a new leader has not yet heard that an overload lasts
         one.limit->set_contended(contended.contains(name));
       }
       const auto level = levels.find(name);
