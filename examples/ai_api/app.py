@@ -3,6 +3,7 @@
 provider.py says what it needs.
 """
 
+import contextlib
 import itertools
 import os
 from collections.abc import Iterator
@@ -48,6 +49,12 @@ def report(request: Request, tokens: int) -> None:
         set_used(request, limit, tokens)
 
 
+def reply(body: Completion) -> Iterator[Iterator[tuple[str, int]]]:
+    """Closes the provider's stream when the response ends, so that it stops when the customer leaves."""
+    with contextlib.closing(provider.complete(body.prompt, body.max_tokens)) as pieces:
+        yield pieces
+
+
 client = AsyncClient(os.environ["LIMITER_NODES"])
 limits = RouteLimit(client, limits=[
     Limit("requests", Depends(organisation), suffix="-requests"),
@@ -60,9 +67,8 @@ app.add_middleware(RouteLimits)
 
 
 @app.post("/complete", dependencies=[Depends(limits)])
-def complete(request: Request, body: Completion) -> StreamingResponse:
+def complete(request: Request, pieces: Annotated[Iterator[tuple[str, int]], Depends(reply)]) -> StreamingResponse:
     report(request, 0)
-    pieces = provider.complete(body.prompt, body.max_tokens)
     try:
         first = next(pieces)  # while the status can still be an error
     except (provider.NoTurn, OSError) as error:

@@ -159,3 +159,11 @@ def test_a_customer_who_disconnects_pays_for_what_was_streamed(api: Api) -> None
     api.partner.may_end.set()
     # The handler may report the second piece before it notices that the customer has left.
     until(lambda: api.bills() in ({"acme": USED // 2}, {"acme": USED}), "the last report is billed")
+
+
+def test_the_providers_stream_ends_when_the_customer_disconnects(api: Api) -> None:
+    api.partner.is_endless = True
+    with api.begin("sk_web", 4000) as stream:
+        assert stream.read(3) == b"Hel"
+    until(lambda: api.partner.hang_ups == 1, "the application hangs up")
+    api.await_bills(acme=USED // 2)

@@ -45,6 +45,8 @@ class Partner(http.server.ThreadingHTTPServer):
         self.sudden_waits: list[float] = []  # the next calls get a 429 with these values of Retry-After
         self.may_end = threading.Event()  # while it is clear, replies stop after their first piece
         self.may_end.set()
+        self.is_endless = False  # replies repeat their first piece until the caller hangs up
+        self.hang_ups = 0
         self.lock = threading.Lock()
 
     def take(self, prompt: str, max_tokens: int) -> tuple[Call, float]:
@@ -67,17 +69,22 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def do_POST(self) -> None:
         call, wait = self.server.take(**json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
-        with contextlib.suppress(ConnectionError):  # its worker was stopped
+        try:
             self.send_response(429 if wait else 200)
             if wait:
                 self.send_header("Retry-After", str(wait))
             self.end_headers()
             if not wait:
                 self.send_piece("Hel", call.used // 2)
+                while self.server.is_endless:
+                    time.sleep(0.05)
+                    self.send_piece("Hel", call.used // 2)
                 time.sleep(random.uniform(*self.server.latency))
                 self.server.may_end.wait()
                 call.ended = time.monotonic()
                 self.send_piece("lo.", call.used)
+        except ConnectionError:
+            self.server.hang_ups += 1
 
     def send_piece(self, text: str, tokens: int) -> None:
         self.wfile.write(json.dumps({"text": text, "tokens": tokens}).encode() + b"\n")
